@@ -57,6 +57,8 @@ export const SINCE = {
   guardedMigrations: 8,
   /** `synod/drizzle` reads a default that is written like a name as text, as SQLite does. */
   namesAsDefaults: 8,
+  /** Replicas keep a summary of the chosen values, and compare it (G12). */
+  histories: 8,
 } as const;
 
 /** The first release with each version. */

@@ -355,6 +355,7 @@ export function startReplica<Command, Result, Query, Answer>(
         origin = restored;
       },
       shards: checked.own.shards,
+      discovers: checked.discovery !== null,
       lockWait: waitsForLock ? lockWait : undefined,
     }),
     clock,

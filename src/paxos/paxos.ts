@@ -213,6 +213,9 @@ export class Paxos {
       case "recalled":
         onRecalled(p, event.entries, now, outbox);
         return;
+      case "behind":
+        p.catchUp.hear(event.from, event.upTo, p.learner.chosenUpTo, now);
+        return;
       case "mayLearn":
         p.catchUp.startOver(now);
         return;

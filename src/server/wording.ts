@@ -33,6 +33,8 @@ export function serverWording(names: Names = NO_NAMES): Wording {
       startAlike:
         "the same members, token and quorum sizes, and if you restore a snapshot, with the same one and the same --bump-revision",
       replaceOusted: replace(names.own, "that cluster"),
+      restoreSurvivor:
+        'stop all members, run "synod snapshot save FILE --data-dir DIR" on the one whose data is to count, and restore a new cluster from that file',
       keepState: "find out whose state is right and restore the cluster from a snapshot of it",
       acceptReplay: "restore the cluster from a backup",
       resetTime: "restore the cluster from a backup",

@@ -8,6 +8,7 @@ import { DEPLOY_MUTANTS } from "./deploy-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
+import { FORK_MUTANTS } from "./fork-mutants.js";
 import { LEADER_LEASE_MUTANTS } from "./leader-lease-mutants.js";
 import { LEASE_MUTANTS } from "./lease-mutants.js";
 import { MEMBERS_MUTANTS } from "./members-mutants.js";
@@ -33,6 +34,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERS_MUTANTS,
   ...WITNESS_MUTANTS,
   ...DISCOVERY_MUTANTS,
+  ...FORK_MUTANTS,
   ...SERVER_MUTANTS,
   ...WAL_MUTANTS,
   ...VOIDING_MUTANTS,

@@ -110,7 +110,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "G4 mark first",
     what: "an ousted member moves its mark together with its data, so that an interruption splits the data",
-    file: "src/server/member/disk-replacement.ts",
+    file: "src/library/node/directory/set-aside.ts",
     find: "[names, [OUSTED_NAME]]",
     replace: "[[OUSTED_NAME, ...names]]",
   },

@@ -232,7 +232,10 @@ export class NodeMachine extends Machine {
       const open = () => this.#database.open(process.life, machine, () => this.follow(machine, 0, replica));
       return platform.storage({ ...options, machine: open as typeof options.machine });
     };
-    return { platform: { ...platform, storage }, folders: { list: async () => [], remove: async () => {} } };
+    return {
+      platform: { ...platform, storage },
+      folders: { list: async () => [], remove: async () => {}, rename: async () => {} },
+    };
   }
 
   /** Stops as a program would. */

@@ -3,39 +3,28 @@
 // itself, although it is killed and loses its power while it sets its data aside. This has a small cluster of its own,
 // because the checks of the main run know only one history.
 
-import { bytesOfLatin1, latin1OfBytes } from "../../src/base/latin1.js";
 import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { OUSTED_NAME } from "../../src/library/replica/health/ousted-file.js";
 import { readIdentity } from "../../src/library/wal/identity.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
-import { memberIdOf } from "../../src/server/etcd/calls/member-id.js";
 import { MemoryMedium } from "../../src/server/kv/records/memory-record-store.js";
-import { CLUSTER, Client, ifRefused, KV } from "./clients/client.js";
+import { Client } from "./clients/client.js";
 import { Operator } from "./operator.js";
+import { keysAt, putKey, replaceMember, siteOf } from "./side-cluster.js";
 import { Dice } from "./world/dice.js";
 import type { Folder } from "./world/directory.js";
 import type { Machine } from "./world/machine.js";
 import type { RunLog } from "./world/run-log.js";
 import { drawSettings, type Settings } from "./world/settings.js";
-import { Site } from "./world/site.js";
+import type { Site } from "./world/site.js";
 
 const SIZE = 3;
 const STEP_MS = 100;
 const PATIENCE_MS = 60_000;
 const MOST_CRASHES = 4;
-const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 
 export function loseDisk(log: RunLog, seed: number): Promise<void> {
   return new DiskLoss(log, new Dice(seed)).play();
-}
-
-function siteOf(log: RunLog, dice: Dice, settings: Settings): Site {
-  return new Site(log, dice, settings, {
-    follow: () => {},
-    backupDirectory: () => {
-      throw new Error("this cluster saves no backups");
-    },
-  });
 }
 
 class DiskLoss {
@@ -72,7 +61,8 @@ class DiskLoss {
     const victim = this.#victim;
     const { log, dice } = site;
     await this.#form();
-    const lostId = memberIdOf(site.clusterId!, victim.process!.identity!.replica);
+    const id = victim.process!.identity!.replica;
+    const at = site.machines.find((machine) => machine !== victim)!;
     site.forgetful = victim.name;
     site.onForgetfulPlaced = () => {
       site.isPartitioned = true;
@@ -83,7 +73,9 @@ class DiskLoss {
     };
     await this.#runCutOff();
     await log.sleep(dice.below(2000));
-    await this.#until("the member cannot be replaced", () => this.#replace(lostId));
+    await this.#until("the member cannot be replaced", () =>
+      replaceMember(site, this.#root, { machine: victim, id, at }),
+    );
     await this.#until("the member does not join by itself", async () => site.isWhole);
     if (victim.directory.folders.size === 0) log.reach("a refused member joins once it is replaced");
     // Now it has its right disk, and still the settings of its first start.
@@ -109,7 +101,7 @@ class DiskLoss {
       await this.#until("the cluster does not grow", isWhole);
     }
     for (const key of ["cluster/1", "cluster/2"]) {
-      await this.#until("the cluster takes no writes", () => this.#put(key, this.#victim));
+      await this.#until("the cluster takes no writes", () => putKey(this.#root, key, this.#victim));
       this.#keys.push(key);
     }
   }
@@ -126,29 +118,10 @@ class DiskLoss {
       await log.sleep(dice.below(300));
       const diskId = victim.process?.identity?.diskId;
       const key = `alone/${count}`;
-      if (diskId !== undefined && (await this.#put(key, victim)))
+      if (diskId !== undefined && (await putKey(this.#root, key, victim)))
         this.#strayKeys.set(diskId, [...(this.#strayKeys.get(diskId) ?? []), key]);
     }
     this.#reconnect();
-  }
-
-  async #put(key: string, at: Machine): Promise<boolean> {
-    const request = { key: bytesOfLatin1(key), value: bytesOfLatin1(key) };
-    return (await this.#root.call(KV.put, request, { at }).catch(ifRefused)) !== undefined;
-  }
-
-  /** What `synod member replace` does. Resolves with whether it is done. */
-  async #replace(lostId: bigint): Promise<boolean> {
-    const { name, address } = this.#victim;
-    const at = this.#site.machines.find((machine) => machine !== this.#victim)!;
-    const url = `http://${address}`;
-    const list = await this.#root.call(CLUSTER.memberList, { linearizable: true }, { at }).catch(ifRefused);
-    if (list === undefined) return false;
-    if (list.members.some(({ ID, peerURLs }) => ID !== lostId && peerURLs.includes(url))) return true;
-    await this.#root
-      .call(CLUSTER.memberAdd, { peerURLs: [url], name, replaces: lostId }, { at })
-      .catch(ifRefused);
-    return false;
   }
 
   #crash(): boolean {
@@ -203,8 +176,8 @@ class DiskLoss {
   async #keysAt(at: Machine, client: Client): Promise<string[]> {
     const { log } = this.#site;
     for (const end = log.now + PATIENCE_MS; log.now < end; await log.sleep(STEP_MS)) {
-      const answer = await client.call(KV.range, ALL_KEYS, { at }).catch(ifRefused);
-      if (answer !== undefined) return answer.kvs.map(({ key }) => latin1OfBytes(key));
+      const keys = await keysAt(client, at);
+      if (keys !== undefined) return keys;
     }
     log.violate(`progress: ${at.name} answers no reads`);
     return [];

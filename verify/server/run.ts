@@ -17,6 +17,7 @@ import { Operator } from "./operator.js";
 import { checkOrderlyStop } from "./orderly-stop.js";
 import { replaceAll } from "./rolling-replacement.js";
 import type { Situation } from "./situations.js";
+import { goBackToSnapshots } from "./snapshots.js";
 import { Dice } from "./world/dice.js";
 import { RunLog } from "./world/run-log.js";
 import { drawSettings } from "./world/settings.js";
@@ -34,12 +35,14 @@ export interface Outcome {
 }
 
 export async function runServer(seed: number, trace?: (line: string) => void): Promise<Outcome> {
-  const log = new RunLog(trace);
-  await log.play(() => new Run(log, seed).play());
-  if (log.violation !== null) return { violation: log.violation, reached: [...log.reached] };
-  const second = new RunLog(trace);
-  await second.play(() => loseDisk(second, seed));
-  return { violation: second.violation, reached: [...new Set([...log.reached, ...second.reached])] };
+  const reached = new Set<Situation>();
+  for (const scenario of [(log: RunLog) => new Run(log, seed).play(), loseDisk, goBackToSnapshots]) {
+    const log = new RunLog(trace);
+    await log.play(() => scenario(log, seed));
+    for (const situation of log.reached) reached.add(situation);
+    if (log.violation !== null) return { violation: log.violation, reached: [...reached] };
+  }
+  return { violation: null, reached: [...reached] };
 }
 
 class Run {

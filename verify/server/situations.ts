@@ -24,6 +24,10 @@ export const SITUATIONS = {
     "a copy gets the former address of an original",
     "a member runs twice",
     "an old copy of a disk stays out, and the right disk comes back",
+    "a later snapshot fits the history of the earlier ones",
+    "a member with another history comes back by itself",
+    "a member with another history is replaced",
+    "a witness decides between two histories",
   ],
   "changes of members": [
     "a cluster of listed members is whole in the end",

@@ -1,17 +1,11 @@
 // Gives the replacement of a lost disk its settings, files and sockets, and applies its outcome to the plan.
 
-import { mkdir, readdir } from "node:fs/promises";
-import { join, resolve } from "node:path";
 import { hostPortText } from "../../base/host-port.js";
-import { lockDirectory } from "../../library/node/directory/directory-lock.js";
-import { renameFile } from "../../library/node/directory/file-names.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { memberDataIn } from "../../library/node/directory/whole-directory.js";
+import { directoryAt } from "../../library/node/directory/set-aside.js";
 import { askOverTcp, certificateSilence } from "../../library/node/network/ask-members.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
 import type { Place, Rejoining } from "../../server/member/disk-replacement.js";
-import type { DataDirectory, ReplacementHost } from "../../server/member/host.js";
-import { hasData } from "./data-dir-failure.js";
+import type { ReplacementHost } from "../../server/member/host.js";
 import { openTls } from "./open-tls.js";
 import type { ServePlan } from "./serve-plan.js";
 
@@ -23,6 +17,7 @@ export function placeOf(plan: ServePlan): Place {
     own: peerUrls.map(hostPortText),
     others: joinAddresses(plan),
     joins: plan.isExisting,
+    discovers: plan.discover !== undefined,
   };
 }
 
@@ -49,24 +44,5 @@ export function replacementHostOf(plan: ServePlan): ReplacementHost {
       const ask = askOverTcp(peers);
       return (address, inquiry, signal) => ask(address, inquiry, signal).catch(certificateSilence);
     },
-  };
-}
-
-function directoryAt(dataDir: string): DataDirectory {
-  const path = resolve(dataDir);
-  return {
-    hasIdentity: () => hasData(dataDir),
-    files: () => NodeDisk.forReading(dataDir),
-    lock: () => lockDirectory(path),
-    memberData: () => memberDataIn(path),
-    openFolder: async (folder) => {
-      await mkdir(join(path, folder), { recursive: true, mode: 0o700 });
-      return readdir(join(path, folder));
-    },
-    move: (name, folder) => renameFile(join(path, name), join(path, folder, name)),
-    syncMoves: async (folder) => {
-      for (const each of [join(path, folder), path]) await NodeDisk.forReading(each).syncDirectory();
-    },
-    pathOf: (folder) => join(path, folder),
   };
 }

@@ -14,6 +14,8 @@ export type FaultCode =
   | "DIVERGED"
   /** The states of the replicas differ, and no majority agrees on one. */
   | "DIVIDED"
+  /** This replica and those named have chosen different commands, as after going back to copies of their disks. */
+  | "FORKED"
   /** After a crash, this program has executed the log differently than the one before it. */
   | "REPLAY_DIFFERS"
   /** The clock of the replica named is far from the others. */

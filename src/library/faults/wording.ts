@@ -10,6 +10,7 @@ export type Advice =
   | "joinCluster"
   | "startAlike"
   | "replaceOusted"
+  | "restoreSurvivor"
   | "keepState"
   | "acceptReplay"
   | "resetTime";
@@ -25,6 +26,7 @@ const adviceFor = (noun: string): Wording["advice"] => ({
     `(if a ${noun} lacks restore, stop it, add the option, and start it again with the same dataDir)`,
   replaceOusted:
     "call addMember with replaces in that cluster, and start this one with join and another dataDir",
+  restoreSurvivor: `save a snapshot of the ${noun} whose data is to count, and start a new cluster with it in the option restore`,
   keepState: `call keepState with the id of the ${noun} whose state is to count, and the others copy it`,
   acceptReplay: `call keepState with the id of the ${noun} whose state is to count`,
   resetTime: "call resetTime",

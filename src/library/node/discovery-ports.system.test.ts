@@ -137,6 +137,9 @@ test("a backup that is restored on one replica while the others keep their data 
   const codes: unknown[] = [];
   restored.on("fault", ({ code }) => codes.push(code));
   const rivals = /have the same settings, but belong to different clusters/;
+  // This one comes before it has found the others.
+  await assert.rejects(restored.commands.add(1), rivals);
+  await assert.rejects(restored.queries.total(undefined, { local: true }), rivals);
   await until(() => [restored, ...old].every((replica) => rivals.test(replica.status().alarms.join())));
   assert.ok(codes.includes("WRONG_DIRECTORY"));
   await assert.rejects(restored.ready({ signal: AbortSignal.timeout(100) }), rivals);
@@ -210,4 +213,34 @@ test("a member that has announced its stop and returns without discovery is coun
     () => JSON.stringify(first.members()),
     { timeoutMs: 40_000 },
   );
+});
+
+test("copies of a stopped cluster serve again after they were put back one by one, while the others ran", async (t) => {
+  const scratch = scratchFolder();
+  const ids = [1, 2, 3];
+  const port = await freePorts(ids);
+  const members = Object.fromEntries(ids.map((id) => [id, `127.0.0.1:${port + id}`]));
+  const start = (id: number, folder: string) => replicaIn(t, join(scratch, folder, `${id}`), { id, members });
+  const first = ids.map((id) => start(id, "original").replica);
+  await Promise.all(first.map((replica) => replica.commands.add(1)));
+  await Promise.all(first.map((replica) => replica.close()));
+  cpSync(join(scratch, "original"), join(scratch, "copy"), { recursive: true });
+  const running = ids.map((id) => start(id, "original").replica);
+  await Promise.all(running.map((replica) => replica.commands.add(10)));
+  await until(() => running.every((replica) => replica.status().connected.length === 2));
+  for (const id of ids) {
+    await running[id - 1]!.close();
+    const { replica, says } = start(id, "copy");
+    running[id - 1] = replica;
+    if (id < 3)
+      await says(/replica 3 refuses .* an older copy.* without a majority for that, save a snapshot/);
+  }
+  for (const replica of running) assert.equal(await replica.queries.total(), 3);
+});
+
+test("a secret works on a machine whose clock has started in 1970", async (t) => {
+  t.mock.method(Date, "now", () => 0);
+  const members = { 1: `127.0.0.1:${await freePorts([0])}` };
+  const { replica } = replicaIn(t, scratchFolder(), { id: 1, members, secret: "the secret of this year" });
+  await assert.doesNotReject(replica.started());
 });

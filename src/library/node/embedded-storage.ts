@@ -24,6 +24,7 @@ import { databaseFile, isDatabase } from "./database-file.js";
 import type { LockWait } from "./directory/directory-lock.js";
 import { fileSentence } from "./directory/file-errors.js";
 import { NodeDisk } from "./directory/node-disk.js";
+import { setAsideIfForked } from "./directory/set-aside.js";
 import { openStorage } from "./directory/storage.js";
 import { assertUsable } from "./directory/usable-directory.js";
 import { nestedMember } from "./directory/whose-directory.js";
@@ -52,6 +53,8 @@ export interface EmbeddedStorageOptions<C, R, Q, A> {
   readonly shards?: number | undefined;
   /** Problems found before the start, for the operator. */
   readonly faults: readonly string[];
+  /** The replica uses discovery, so it can come back without its data (G12). */
+  readonly discovers?: boolean | undefined;
   /** Without it, a directory that another process has is refused at once. */
   readonly lockWait?: LockWait | undefined;
 }
@@ -124,6 +127,8 @@ export function embeddedStorage<C, R, Q, A>(
         await prepareOrRestore(disk);
         return { disk, machine: await open(), release: async () => releaseMachine(), faults };
       }
+      const folder = options.discovers === true ? await setAsideIfForked(dataDir) : null;
+      if (folder !== null) tell(`the data with another history than the cluster's is now in ${folder}`);
       const storage = await openStorage(dataDir, open, prepareOrRestore, options.lockWait);
       const release = () => {
         releaseMachine();

@@ -339,8 +339,10 @@ export const NETWORK_CONTRACT: readonly NetworkContractCase[] = [
     name: "F15: a run with a lower incarnation than was seen is refused as a restored copy",
     async run(lab) {
       const one = await startRecorder(lab, 1);
-      await startRecorder(lab, 2, { incarnation: 5, run: 50 });
-      await lab.until("they link", () => one.isUp(2));
+      const two = await startRecorder(lab, 2, { incarnation: 5, run: 50 });
+      await lab.until("they link", () => one.isUp(2) && two.isUp(1));
+      two.network.send([1], numbered(1));
+      await lab.until("it has shown that it accepts the other", () => one.messages.length > 0);
       lab.kill(2);
       await lab.until("it is gone", () => !one.isUp(2));
       const copy = await startRecorder(lab, 2, { incarnation: 4, run: 40 });

@@ -42,7 +42,7 @@ export interface NetworkHandlers {
   /** Gets every hello, before it is accepted or refused. */
   onHello?(hello: Hello): void;
   /** Why `peer` must not connect, for the logs of both sides; null if it may. */
-  refusal(peer: Identity): string | null;
+  refusal(peer: Identity): Words | null;
   /**
    * Whether a replica of this cluster may connect although it is not among the peers. Nobody connects to such a guest.
    */

@@ -83,7 +83,6 @@ export class Reception<C extends Connection> {
       this.refuse(connection, dialled || hello.replica, refusal);
       return null;
     }
-    this.admission.admit(hello);
     this.#otherVersions.delete(hello.replica);
     return hello;
   }

@@ -191,7 +191,7 @@ export class Replica<C, R, Q, A> {
           this.#rosterWatch = running.watchRoster(this);
           running.subscribe(() => this.waiters.wake());
           this.#log?.follow(running, this.waiters);
-          running.time.start();
+          if (this.options.needsTime === true || usesTime(this.machine)) running.time.start();
         });
       }
       if (this.#stage === "starting") this.#stage = "running";
@@ -234,6 +234,17 @@ export class Replica<C, R, Q, A> {
   get unreadyReason(): string | null {
     const reason = this.options.policy?.unreadyReason ?? null;
     return reason && worded(reason, this.options.wording);
+  }
+
+  /** Why it takes no calls although it is open; null if it takes them. */
+  get fenceReason(): string | null {
+    return this.#running?.fenceReason ?? null;
+  }
+
+  /** Call this when the policy may have changed its mind about calls or readiness. */
+  followPolicy(): void {
+    this.#running?.followPolicy();
+    this.waiters.wake();
   }
 
   /** Says what the replica is waiting for. */
@@ -714,7 +725,7 @@ export class Replica<C, R, Q, A> {
   checkOpen(): void {
     if (!this.isOpen) throw this.#closed();
     // A replica that was fenced has taken part before, so it is running as soon as its directory is open.
-    const fenceReason = this.#running?.fenceReason ?? null;
+    const { fenceReason } = this;
     if (fenceReason !== null) throw new Unavailable(fenceReason);
   }
 

@@ -3,15 +3,16 @@
 // the votes.
 
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
+import type { Words } from "../faults/sentence.js";
 import { advice, fault, REPLICA, replicaOf, type Sentence, say } from "../faults/sentence.js";
 import type { Hello, Sighting } from "./handshake.js";
 
 /** How many disks are remembered for each replica. There are more only if someone wipes it repeatedly. */
 const MAX_DISKS = 8;
 
+const WITHOUT_MAJORITY = say`without a majority, ${advice("restoreSurvivor")}`;
 /** Either of the two directories may be the only one with the latest votes. */
-const ONLY_ONE =
-  "stop both, keep both directories, and replace the member; if one of them has never been used, start only the other";
+const ONLY_ONE = say`stop both, keep both directories, and replace the member; if one of them has never been used, start only the other; ${WITHOUT_MAJORITY}`;
 
 const TO_CREATE = say`to create a cluster, start all ${REPLICA}s with ${advice("startAlike")}`;
 const TO_JOIN = say`to join this cluster, add the ${REPLICA} first, or replace it if its disk is lost, and ${advice("joinCluster")}`;
@@ -28,7 +29,7 @@ type Applicant = Omit<Hello, "to">;
 interface AdmissionOptions {
   isMember(replica: ReplicaId): boolean;
   /** What else is wrong with a replica of this cluster, as the end of a sentence; null: nothing. */
-  refusal(peer: Applicant): string | null;
+  refusal(peer: Applicant): Words | null;
 }
 
 export class Admission {
@@ -75,7 +76,7 @@ export class Admission {
     const seen = this.#seen.get(hello.replica)?.get(hello.diskId);
     if (seen === undefined || hello.incarnation > seen.incarnation) return null;
     if (hello.incarnation < seen.incarnation) {
-      const way = say`restore nothing, replace the ${REPLICA} by one with a new id`;
+      const way = say`restore nothing, replace the ${REPLICA} by one with a new id; ${WITHOUT_MAJORITY}`;
       return say`${who}: it runs with incarnation ${hello.incarnation}, but ${seen.incarnation} was seen: its data directory is an older copy: ${way}`;
     }
     if (hello.run !== seen.run || seen.twice) {
@@ -84,7 +85,7 @@ export class Admission {
     return null;
   }
 
-  /** Remembers the run of a replica that was accepted. */
+  /** Remembers the run of a replica, once each side has accepted the other. */
   admit(hello: Sighting): void {
     this.#note(hello);
   }

@@ -86,6 +86,13 @@ const message: fc.Arbitrary<PeerMessage> = fc.oneof(
   }),
   record({ kind: is("transfer"), ballot: number, to: fc.nat(65535) }),
   record({ kind: is("genesis"), bytes: value }),
+  record({
+    kind: is("history"),
+    bytes: value,
+    wantsReply: fc.boolean(),
+    forkedBy: fc.nat(),
+    majority: fc.array(fc.integer({ min: 1, max: 65535 })),
+  }),
   record({ kind: is("bundle"), isBulk: fc.boolean(), bytes: value }),
   record({ kind: is("question"), id: number, topic: number, bytes: value }),
   record({ kind: is("answer"), id: number, isGiven: fc.boolean(), bytes: value }),

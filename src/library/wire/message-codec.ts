@@ -50,6 +50,7 @@ const KINDS: Readonly<Record<PeerMessage["kind"], number>> = {
   question: 21,
   answer: 22,
   bundle: 23,
+  history: 24,
 };
 const KIND_OF = new Map(Object.entries(KINDS).map(([kind, code]) => [code, kind as PeerMessage["kind"]]));
 
@@ -59,6 +60,12 @@ export function encodeMessage(message: PeerMessage, writer: ByteWriter): void {
     case "bundle":
       writer.u8(Number(message.isBulk));
       writer.bytes(message.bytes);
+      break;
+    case "history":
+      writer.bytes(message.bytes);
+      writer.u8(Number(message.wantsReply));
+      writer.varint(message.forkedBy);
+      writeNumbers(writer, message.majority);
       break;
     case "genesis":
       writer.bytes(message.bytes);
@@ -239,6 +246,14 @@ function decodeFields(kind: PeerMessage["kind"], reader: ByteReader): PeerMessag
   switch (kind) {
     case "bundle":
       return { kind, isBulk: readBoolean(reader), bytes: reader.bytes() };
+    case "history":
+      return {
+        kind,
+        bytes: reader.bytes(),
+        wantsReply: readBoolean(reader),
+        forkedBy: reader.varint(),
+        majority: readNumbers(reader),
+      };
     case "genesis":
       return { kind, bytes: reader.bytes() };
     case "snapshotOffer":

@@ -112,6 +112,9 @@ export class Hub implements HubPort {
       if (this.placementGroup.replica.failure === null)
         this.warn({ code: "STOPPED", text: `this node has stopped: ${error.message}` });
     });
+    this.placementGroup.replica.waiters.observe(() => {
+      if (this.#refusal !== this.view.refusal) this.#viewChanged();
+    });
     this.#followPlan().catch(this.fail);
     this.#confirmPlan().catch(this.fail);
   }
@@ -202,6 +205,12 @@ export class Hub implements HubPort {
     this.placementGroup.replica.clock.soon(() => this.#sendView());
   }
 
+  get #refusal(): string | undefined {
+    const { options, fenceReason } = this.placementGroup.replica;
+    // The shards do not need the placement group, so its other reasons do not concern them.
+    return options.policy?.refusal ? (fenceReason ?? undefined) : undefined;
+  }
+
   get #report(): NodeReport {
     return {
       facts: this.#options.facts,
@@ -229,7 +238,7 @@ export class Hub implements HubPort {
       assert(connection !== undefined, "reports come only from connected nodes");
       nodes.set(node, { ...report, connection });
     }
-    const surroundings = { self, incarnation, nodes };
+    const surroundings = { self, incarnation, nodes, refusal: this.#refusal };
     this.view =
       this.#plan === null
         ? { ...surroundings, stage: "joining" }

@@ -2,6 +2,8 @@
 import { LIBRARY_WORDING, libraryWording, type Wording } from "../../library/faults/wording.js";
 
 const ADVICE = {
+  restoreSurvivor:
+    'stop all nodes, run "synod snapshot save" with the --data-dir of those whose data is to count, and restore that backup into a new cluster',
   keepState: "take a backup and restore it into a new cluster",
   acceptReplay: `stop the nodes, delete the file "digests" in this shard's folder on each, and start them again`,
   resetTime: "take a backup and restore it into a new cluster, which starts at the time of its clocks",

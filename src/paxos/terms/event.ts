@@ -35,6 +35,8 @@ export type Event =
   | { readonly kind: "leave" }
   /** The state after slot `upTo` is durable, so the log may drop everything up to there (A5). */
   | { readonly kind: "compact"; readonly upTo: Slot }
+  /** `from` has executed every slot up to `upTo`, which is more than this replica knows to be chosen (G12). */
+  | { readonly kind: "behind"; readonly from: ReplicaId; readonly upTo: Slot }
   /** `from` offers a snapshot of the state after slot `upTo`: its log no longer has the values missing here. */
   | { readonly kind: "offered"; readonly from: ReplicaId; readonly upTo: Slot }
   /**

@@ -133,13 +133,13 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
   const starts = new WatchStarts({ replica, watches, catchUp, electionMs });
   const store = new StoreCalls(replica, headers, maxRequestBytes, memory, starts, options);
   const { hasCertificateUsers = false, audit } = auth;
-  const tokens =
-    auth.tokens ?? simpleTokens(access, options.clusterId, auth.tokenTtlMs ?? TOKEN_TTL_MS, clock);
+  const format = auth.tokens ?? simpleTokens(access, options.clusterId, auth.tokenTtlMs ?? TOKEN_TTL_MS);
+  const tokens = new Tokens(format, access, replica);
   const gate = new Gate({
     catchUp,
     replica,
     access,
-    tokens: new Tokens(tokens, access, clock),
+    tokens,
     hasCertificateUsers,
     audit,
   });

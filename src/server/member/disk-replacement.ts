@@ -1,16 +1,18 @@
 // A listed member that has lost its disk starts like a new one. Either its cluster refuses it, or it forms the cluster
 // a second time and is ousted (G4). Both wait until they are replaced, and then join, so nobody has to start them
-// again. Rule: what an ousted member had acknowledged is never deleted.
+// again. So does a member whose history is not the majority's (G12).
+// Rule: what an ousted member had acknowledged is never deleted.
 
 import { parseHostPort } from "../../base/host-port.js";
 import { sleep } from "../../base/wait.js";
+import { setAside } from "../../library/node/directory/set-aside.js";
 import { isOfDirectory } from "../../library/node/directory/whose-directory.js";
-import { OUSTED_NAME, type Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
+import { type Ousted, type Ousting, readOusting } from "../../library/replica/health/ousted-file.js";
 import { keepAsking, newestAssignment } from "../../library/replica/startup/asking.js";
 import { JoinInterrupted } from "../../library/replica/startup/decide.js";
 import type { Logger } from "../../library/replica/status.js";
 import { mayHaveTakenPart } from "../../library/wal/open-log.js";
-import type { DataDirectory, ReplacementHost } from "./host.js";
+import type { ReplacementHost } from "./host.js";
 
 const ASK_MS = 1000;
 
@@ -29,6 +31,8 @@ export interface Place {
   readonly others: readonly string[];
   /** It asks the others for its id before it starts. */
   readonly joins: boolean;
+  /** It gets a new place without an operator. */
+  readonly discovers: boolean;
 }
 
 /** How the next start differs from the settings: it joins. */
@@ -105,6 +109,11 @@ export class DiskReplacement {
     const ousting = await readOusting(directory.files());
     // The log has the reason why it could not be written.
     if (ousting === null) throw new CannotRejoin(message);
+    if (this.#place.discovers && ousting.forkedBy !== undefined) {
+      this.#logger.error({}, message);
+      await this.#setAside(ousting, "this member joins its cluster as a new member");
+      return true;
+    }
     const rivals = ousting.addresses.filter((one) => parseHostPort(one) !== null && !own.includes(one));
     this.rejoining = { addresses: [...new Set([...others, ...rivals])], wasOusted: true };
     const byHand = 'After "synod member replace", start this member with the flags that it prints';
@@ -112,33 +121,15 @@ export class DiskReplacement {
     const byItself = `once it is replaced at ${peerUrl}, it joins by itself`;
     this.#logger.error({}, `${message}. Until then it waits; ${byItself}`);
     if (!(await this.untilReplaced(this.#stopping.signal))) return false;
-    const folder = directory.pathOf(await setAside(directory));
-    const text = `this member was replaced, and joins its cluster. The data that it had alone is now in ${folder}`;
-    const rescue = `with ${ousting.acknowledged}. To get at them: synod snapshot save FILE --data-dir ${folder}`;
-    this.#logger.warn({}, ousting.acknowledged === null ? text : `${text}, ${rescue}`);
+    await this.#setAside(ousting, "this member was replaced, and joins its cluster");
     return true;
   }
-}
 
-/** Returns the folder. The mark is moved last, so after an interruption the next start continues with the same one. */
-async function setAside(directory: DataDirectory): Promise<string> {
-  const lock = await directory.lock();
-  try {
-    const folder = await unfinishedFolder(directory);
-    const names = (await directory.memberData()).filter((name) => name !== OUSTED_NAME);
-    for (const step of [names, [OUSTED_NAME]]) {
-      for (const name of step) await directory.move(name, folder);
-      await directory.syncMoves(folder);
-    }
-    return folder;
-  } finally {
-    await lock.release();
-  }
-}
-
-async function unfinishedFolder(directory: DataDirectory): Promise<string> {
-  for (let number = 1; ; number += 1) {
-    const folder = `${OUSTED_NAME}-${number}`;
-    if (!(await directory.openFolder(folder)).includes(OUSTED_NAME)) return folder;
+  async #setAside(ousting: Ousting, news: string): Promise<void> {
+    const { directory } = this.#host;
+    const folder = directory.pathOf(await setAside(directory));
+    const text = `${news}. The data that it had alone is now in ${folder}`;
+    const rescue = `with ${ousting.acknowledged}. To get at them: synod snapshot save FILE --data-dir ${folder}`;
+    this.#logger.warn({}, ousting.acknowledged === null ? text : `${text}, ${rescue}`);
   }
 }

@@ -4,9 +4,9 @@
 import type { Clock } from "../../base/clock.js";
 import type { Directory } from "../../library/node/backup/scheduled-backups.js";
 import type { BackupOwner, BackupPlan } from "../../library/node/backup/series.js";
+import type { DataDirectory } from "../../library/node/directory/set-aside.js";
 import type { Platform } from "../../library/node/platform.js";
 import type { Ask } from "../../library/replica/startup/asking.js";
-import type { Disk } from "../../library/wal/disk.js";
 import type { EtcdApi } from "../etcd/api.js";
 import type { PasswordHasher } from "../etcd/auth/passwords.js";
 import type { StoreDisk } from "../etcd/calls/store-status.js";
@@ -47,23 +47,4 @@ export interface ReplacementHost {
   readonly directory: DataDirectory;
   /** Reads the certificates, if any, with which other members are asked. */
   openAsking(): Promise<Ask>;
-}
-
-/** A member's data directory, and the folders directly in it. */
-export interface DataDirectory {
-  /** Whether a member was started or restored in it. False if it does not exist. */
-  hasIdentity(): Promise<boolean>;
-  /** Only for reading. */
-  files(): Disk;
-  /** Keeps other processes out. */
-  lock(): Promise<{ release(): Promise<void> }>;
-  /** The names of the files and stores that belong to a member, sorted. */
-  memberData(): Promise<string[]>;
-  /** Creates the folder if it is missing, and returns the names in it. */
-  openFolder(folder: string): Promise<string[]>;
-  /** Atomic. Durable after `syncMoves`. */
-  move(name: string, folder: string): Promise<void>;
-  syncMoves(folder: string): Promise<void>;
-  /** For the log. */
-  pathOf(folder: string): string;
 }

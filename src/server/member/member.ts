@@ -75,7 +75,13 @@ export class Member {
     this.#names = new MemberNames(plan.name, () => this.replica);
     const acknowledged = (): string | null => writesOf(this.store);
     const checked = checkReplica(
-      { ...plan.ownOptions, platform: host.platform, acknowledged, wording: serverWording(this.#names) },
+      {
+        ...plan.ownOptions,
+        platform: host.platform,
+        acknowledged,
+        needsTime: true,
+        wording: serverWording(this.#names),
+      },
       {
         ...plan.replica,
         dataDir: plan.dataDir,

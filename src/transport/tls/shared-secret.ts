@@ -11,7 +11,8 @@ const SALT = "synod peer secret";
 const HOST = "peer.synod.invalid";
 export const SECRET_CA_PREFIX = "peer secret ";
 const CURVE = { name: "ECDSA", namedCurve: "P-256" };
-const FOREVER = { notBefore: new Date("2000-01-01"), notAfter: new Date("9999-12-31") };
+/** A secret has no dates, and a machine whose clock has lost its battery starts in 1970. */
+const FOREVER = { notBefore: new Date("1960-01-01"), notAfter: new Date("9999-12-31") };
 
 /** What is wrong with the secrets, as the end of a sentence; null if nothing is. It never shows them. */
 export function secretsRefusal(secrets: readonly unknown[]): string | null {

@@ -17,6 +17,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../src
 import { callGateway, logIn } from "../../support/gateway-calls.js";
 import { run } from "../../support/member-cluster.js";
 import { countCalls } from "../../support/replica-mocks.js";
+import { until } from "../../support/until.js";
 import {
   addUser,
   BAD_TOKEN,
@@ -38,9 +39,9 @@ test("a simple token works on every member of its cluster, and only there", asyn
   assert.equal(await elsewhere.with(first.app.metadata).outcome("range", READ), "ok");
   // A cluster that was restored from a backup has the same users and the same secret.
   const signedIn = async (clusterId: string) => {
-    const tokens = simpleTokens(store.access, clusterId, 600_000, replica.clock);
+    const tokens = simpleTokens(store.access, clusterId, 600_000);
     const user = store.access.accounts.users.get("app")!;
-    const token = await tokens.sign(user, tokens.revisionOf(first.app.metadata.token!));
+    const token = await tokens.sign(user, tokens.revisionOf(first.app.metadata.token!), replica.wallNow());
     return elsewhere.with({ token }).outcome("range", READ);
   };
   assert.deepEqual(
@@ -57,6 +58,19 @@ test("a simple token works on every member of its cluster, and only there", asyn
     assert.equal(await first.app.with({ token: parts.join(".") }).outcome("status"), BAD_TOKEN);
   }
 });
+
+for (const minutes of [10, -10]) {
+  test(`a member whose clock is ${minutes} minutes ahead shares tokens with the others, and has an alarm`, async (t) => {
+    const first = await secured(t, { size: 3 });
+    const wrong = first.cluster.member("b");
+    wrong.machine.process!.life.wallAhead += minutes * 60_000;
+    const there = await strangerAt(t, wrong.port);
+    assert.equal(await there.with(first.app.metadata).outcome("range", READ), "ok");
+    const { metadata } = await there.logIn("app");
+    assert.equal(await first.app.with(metadata).outcome("range", READ), "ok");
+    await until(() => /the clock of member b is 10 min/.test(wrong.replica.status().alarms.join()));
+  });
+}
 
 test("a simple token ends unless it is used, but its open streams go on", async (t) => {
   const { app, machine } = await secured(t);

@@ -169,7 +169,7 @@ export class ShardMachine extends NodeMachine {
         return network.start(identity, handlers);
       },
       send: (to, message) => {
-        const isOfPlacementGroup = message.kind !== "bundle" && message.kind !== "genesis";
+        const isOfPlacementGroup = !["bundle", "genesis", "history"].includes(message.kind);
         if (message.kind === "bundle") this.#onBundle(message);
         if (!isOfPlacementGroup || this.#cluster.placementOutages === 0) network.send(to, message);
       },
@@ -236,6 +236,8 @@ export class ShardMachine extends NodeMachine {
           .filter((path) => dirname(path) === parent)
           .map((path) => basename(path));
       },
+      // No disk goes back in time here, so no history forks.
+      rename: async (path) => this.#cluster.site.log.violate(`keepsRightDisk: ${path} is set aside`),
       remove: async (path) => {
         await sleep(life, 5);
         const { shard } = this.copies.get(path)!;

@@ -31,7 +31,7 @@ export interface MachineContext extends HostSite {
   /** The addresses of the first members, if they are listed. */
   readonly listed: readonly string[];
   onRemoved(machine: Machine): void;
-  /** Whether it has last run with an id that belongs to another disk. */
+  /** Whether it has last run with an id that belongs to another disk, or may have another history. */
   isStray(machine: Machine): boolean;
   /** For tests that give the member another plan or other ports. */
   assemble?(machine: Machine, plan: MemberPlan, host: MemberHost): Member;
@@ -106,7 +106,7 @@ export class Machine {
       stop,
       lostDisk,
       start: async () => {
-        if (process.member !== undefined && lostDisk.rejoining === null)
+        if (process.member !== undefined && lostDisk.rejoining === null && !this.#site.isStray(this))
           log.reach("a member restarts to rebuild its store");
         const host = process.host();
         const next = planAfter(plan, lostDisk.rejoining);
@@ -130,7 +130,14 @@ export class Machine {
     const { address, joins } = this;
     const others = site.settings.discovers ? [] : site.listed.filter((other) => other !== address);
     return new DiskReplacement(
-      { peerUrl: `http://${address}`, address, own: [address], others, joins },
+      {
+        peerUrl: `http://${address}`,
+        address,
+        own: [address],
+        others,
+        joins,
+        discovers: site.settings.discovers,
+      },
       {
         clock: life,
         directory: this.directory.view(life),

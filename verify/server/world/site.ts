@@ -62,6 +62,8 @@ export class Site implements MachineContext {
   forgetful: string | null = null;
   /** Whether that machine has taken its former id, and has no new one yet. */
   #hasStray = false;
+  /** The names of the machines that have gone back to a later snapshot than the majority. */
+  readonly mayBeForked = new Set<string>();
   onPledge: () => void = () => {};
   /** The forgetful machine has begun to listen. */
   onForgetfulPlaced: () => void = () => {};
@@ -215,7 +217,7 @@ export class Site implements MachineContext {
   }
 
   isStray({ name }: Hardware): boolean {
-    return this.#hasStray && name === this.forgetful;
+    return (this.#hasStray && name === this.forgetful) || this.mayBeForked.has(name);
   }
 }
 

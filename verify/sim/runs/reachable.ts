@@ -3,7 +3,7 @@
 import type { PeerMessage } from "../../../src/library/wire/peer-message.js";
 import { ALL_FAULTS } from "../faults/all-faults.js";
 
-type MessageKind = Exclude<PeerMessage["kind"], "genesis" | "bundle">;
+type MessageKind = Exclude<PeerMessage["kind"], "genesis" | "history" | "bundle">;
 
 /** With this many seeds, everything is reached with a wide margin. */
 export const FULL_CAMPAIGN = 300;

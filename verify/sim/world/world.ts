@@ -355,7 +355,7 @@ export class World {
 
   #onSend(from: ReplicaId, to: readonly ReplicaId[], message: PeerMessage): void {
     const { kind } = message;
-    if (kind === "genesis" || kind === "bundle") return;
+    if (kind === "genesis" || kind === "history" || kind === "bundle") return;
     if (this.options.trace !== undefined) this.tell(from, `> ${to.join(",")} ${describeMessage(message)}`);
     this.#mix(Math.floor(this.queue.now * 1000), from * 64 + to.length + kind.length * 4096);
     if (isSnapshotMessage(message)) {
@@ -375,7 +375,7 @@ export class World {
 
   #onDeliver(from: ReplicaId, to: ReplicaId, message: PeerMessage): void {
     const { kind } = message;
-    if (this.options.trace !== undefined && kind !== "genesis" && kind !== "bundle") {
+    if (this.options.trace !== undefined && kind !== "genesis" && kind !== "history" && kind !== "bundle") {
       this.tell(to, `< ${from} ${describeMessage(message)}`);
     }
     let arrived = this.#arrived.get(kind);

@@ -56,6 +56,8 @@ export class Link {
   readonly dialled: ReplicaId;
   /** The other side's hello; null until it was accepted. */
   hello: Hello | null = null;
+  /** The other side has shown that it accepts this one too. */
+  isMutual = false;
   /** Assigned by the replica that decides for the pair; 0 until the link is established. */
   number = 0;
   /** When the oldest unanswered ping was sent (monotonic clock); null if there is none. */

@@ -153,6 +153,8 @@ describe("copies of a data directory", () => {
     lab = await TcpLab.open();
     const one = await lab.startOne();
     const first = await lab.linked(2);
+    first.message(numbered(2));
+    await lab.until("the first one has accepted the link", () => one.messages.includes("2:2"));
     const copy = lab.raw().hello(2, { run: 1234 });
     await lab.until("it is closed", () => copy.isClosed);
     assert.match(copy.refusal, /copies of one data directory/);
@@ -165,6 +167,7 @@ describe("copies of a data directory", () => {
     const one = await lab.startOne();
     const two = await lab.linked(2);
     const three = await lab.linked(3);
+    for (const peer of [two, three]) peer.message(numbered(1));
     await lab.until("it is reported to both", () => two.has("sighting") && three.has("sighting"));
     three.write(encodeSighting({ replica: 2, diskId: "2".padStart(32, "0"), incarnation: 1, run: 1234 }));
     await lab.until("the link to the replica that runs twice is closed", () => two.isClosed);

@@ -277,7 +277,13 @@ export class TcpNetwork implements Network {
     else if (peer.link !== link) {
       if (kind === FRAME_KINDS.goodbye) link.fail("");
       else if (!peer.onHandshakeFrame(link, payload)) this.#onBadFrame(link, "misplaced frame");
-    } else if (kind === FRAME_KINDS.message) this.#reception.onMessage(link, id, payload);
+    } else this.#onLinkPayload(peer, link, payload);
+  }
+
+  #onLinkPayload(peer: Peer, link: Link, payload: Uint8Array): void {
+    const kind = payload[0];
+    if (!link.isMutual) this.#noteRun(link);
+    if (kind === FRAME_KINDS.message) this.#reception.onMessage(link, peer.id, payload);
     else if (kind === FRAME_KINDS.sighting) this.#onSighting(link, payload);
     else if (kind === FRAME_KINDS.goodbye) peer.onGoodbye(link);
     else if (kind === FRAME_KINDS.ping) link.tell(encodeBare(FRAME_KINDS.pong));
@@ -319,14 +325,22 @@ export class TcpNetwork implements Network {
     return isStranger || verdict !== "free";
   }
 
-  /** Tells a new link about all known runs, and all other links about the new one. */
+  /** Remembers the run at the other end, and tells all other links about it. Not of a peer that refuses this one (G2). */
+  #noteRun(link: Link): void {
+    link.isMutual = true;
+    this.#reception.admission.admit(link.hello!);
+    const sighting = encodeSighting(link.hello!);
+    for (const other of this.#peers.values()) if (other.id !== link.peer) other.link?.tell(sighting);
+  }
+
+  /** Tells a new link about all known runs. */
   #onLink(link: Link): void {
     const { admission } = this.#reception;
     const { peer, address } = link;
     if (link.dialled !== 0) this.#addresses.worked(peer);
     for (const seen of admission.sightings()) if (seen.replica !== peer) link.tell(encodeSighting(seen));
-    const sighting = encodeSighting(link.hello!);
-    for (const other of this.#peers.values()) if (other.id !== peer) other.link?.tell(sighting);
+    // The lower id chooses the link before it knows whether it is accepted itself.
+    if (peer < this.#reception.self) this.#noteRun(link);
     if (this.#secure !== null && link.secureSocket === null)
       this.#tell(peer, say`the connection with ${replicaOf(peer)} (${address}) does not use TLS`);
   }

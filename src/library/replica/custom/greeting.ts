@@ -163,8 +163,10 @@ export class GreetingNetwork implements Network, NetworkEvents {
       // In this order, the other replica is linked before it gets a message.
       if (!peer.isGreeted) this.#greet(peer);
       this.#post(peer, this.#reception!.hello(0));
-    } else if (peer.run === hello.run || peer.presence.up(hello)) peer.run = hello.run;
-    else {
+    } else if (peer.run === hello.run || peer.presence.up(hello)) {
+      peer.run = hello.run;
+      this.#reception!.admission.admit(hello);
+    } else {
       this.#post(peer, encodeBare(FRAME_KINDS.goodbye));
       this.#await(peer);
     }

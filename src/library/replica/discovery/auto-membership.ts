@@ -33,6 +33,7 @@ type Owner = LocalReplica & {
   readonly options: ReplicaConfig;
   readonly firstDiskIds: readonly string[] | null;
   readonly reconciler: Pick<MembershipReconciler, "answer" | "reconcile" | "view"> | null;
+  followPolicy(): void;
 };
 
 export class AutoMembership implements MembershipPolicy {
@@ -67,6 +68,9 @@ export class AutoMembership implements MembershipPolicy {
         this.#isNew = !replica().voters.includes(replica().options.id);
         if (replica().isOpen) this.#stopTicking = every(ports.clock, TICK_MS, () => this.#tick());
       },
+      onSearched: () => {
+        if (this.#isStillAlone) replica().followPolicy();
+      },
       onEntrant: (entrant) => {
         void this.#admit(entrant);
         return this.#refused?.diskId === entrant.diskId ? this.#refused.text : undefined;
@@ -86,11 +90,20 @@ export class AutoMembership implements MembershipPolicy {
     return this.size > 1 && isOnlyFounder && roster?.nextId === options.id + 1;
   }
 
+  /** If the others have kept their old data, writes would go to two clusters (G10). */
+  get refusal(): Words | null {
+    const { rivalAlarm } = this.network;
+    return rivalAlarm !== null && this.#isStillAlone ? rivalAlarm : null;
+  }
+
+  get holdsCommands(): boolean {
+    return !this.network.hasSearched && this.#isStillAlone;
+  }
+
   get unreadyReason(): Words | null {
     if (this.network.copyReason !== null) return this.network.copyReason;
-    // If the others have kept their old data, writes would go to two clusters.
-    if (this.#isStillAlone && !this.network.hasSearched) return say`it is looking for the other ${REPLICA}s`;
-    if (this.#isStillAlone && this.network.rivalAlarm !== null) return this.network.rivalAlarm;
+    if (this.holdsCommands) return say`it is looking for the other ${REPLICA}s`;
+    if (this.refusal !== null) return this.refusal;
     if (!this.#isNew || this.#own?.goal === "learner") return null;
     return say`a new ${REPLICA} waits for its vote, and until the cluster tolerates as many failures as its size promises: start whatever is down, or remove the members that are gone`;
   }
@@ -122,7 +135,7 @@ export class AutoMembership implements MembershipPolicy {
   #tick(): void {
     if (!this.#replica().isOpen) return;
     this.network.tick();
-    if (this.#isStillAlone) this.#replica().waiters.wake();
+    if (this.#isStillAlone) this.#replica().followPolicy();
     const { reconciler, leader } = this.#replica();
     if (reconciler === null) return;
     const { self, roster, voters, linked } = reconciler.view();

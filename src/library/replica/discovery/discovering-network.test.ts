@@ -53,7 +53,7 @@ for (const [outcome, lateReply, connects, isCopy] of [
       () => ({ leader: 0, roster: null, members: () => members("old:1"), options }) as never,
       { token: "t", size: 2 } as never,
       { lookUp: async () => listed, ask: async (at: string) => replies[at] } as never,
-      { onListening() {}, onEntrant: () => undefined },
+      { onListening() {}, onSearched() {}, onEntrant: () => undefined },
     );
     await network.start(moved, {} as never);
     await nextTurn();

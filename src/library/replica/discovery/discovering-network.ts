@@ -32,6 +32,8 @@ type Owner = Pick<LocalReplica, "leader" | "roster" | "members"> & { readonly op
 
 export interface DiscoveryEvents {
   onListening(): void;
+  /** Every known address has been asked. */
+  onSearched(): void;
   /** A member without data asks to be admitted. Returns why that was refused last time, if it was. */
   onEntrant(entrant: Entrant): string | undefined;
 }
@@ -234,6 +236,7 @@ export class DiscoveringNetwork implements Network {
     });
     this.#isSearching = false;
     this.#hasEndedRound = true;
+    this.#events.onSearched();
     for (const one of asked) if (one.standing !== "trusted") this.#keepAway(one);
     const isThere = (id: ReplicaId) =>
       this.#linked.has(id) || [...seen].some(({ sender }) => sender?.replica === id);

@@ -2,9 +2,11 @@
 // have met (G1); after that it is over as soon as it has begun. A replica whose disk the others do not know stays here.
 
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
+import type { Slot } from "../../../paxos/terms/ballot.js";
 import { REPLICA, say, worded } from "../../faults/sentence.js";
 import { Overloaded } from "../calls/errors.js";
 import { LostData } from "../health/lost-data.js";
+import type { Ousting } from "../health/ousted-file.js";
 import { Ousted, writeOusting } from "../health/ousted-file.js";
 import { newDiskFault } from "../peers/bootstrap.js";
 import { Peers } from "../peers/peers.js";
@@ -42,7 +44,9 @@ export class Joining<C, R, Q, A> implements Phase<C> {
       clusterId: opened.identity.clusterId,
       shards: options.shards,
       isRestored: opened.isRestored,
-      onOusted: (rivals) => this.#oust(rivals),
+      onOusted: (rivals) => this.#onRivals(rivals),
+      history: () => opened.executor.history ?? null,
+      onOutvoted: (slot) => this.#onOutvoted(slot),
       bootstrap: opened.bootstrap,
       runs: opened.runs,
       roster: () => this.roster,
@@ -94,14 +98,24 @@ export class Joining<C, R, Q, A> implements Phase<C> {
     );
   }
 
-  /** The replica stops at once, but its owner hears of it only when no restart can undo that (G4). */
-  #oust(rivals: readonly Rival[]): void {
-    const { options, events } = this.context;
-    const ousting = {
-      name: options.cluster.members.find(({ id }) => id === options.id)?.name,
+  #onRivals(rivals: readonly Rival[]): void {
+    const { acknowledged } = this.context.options;
+    this.#oust({
       addresses: rivals.flatMap(({ address }) => address ?? []),
-      acknowledged: options.acknowledged === undefined ? this.#commands : options.acknowledged(),
-    };
+      acknowledged: acknowledged === undefined ? this.#commands : acknowledged(),
+    });
+  }
+
+  #onOutvoted(forkedBy: Slot): void {
+    const others = this.peers.members.filter(({ id }) => id !== this.context.options.id);
+    const addresses = others.map(({ address }) => address);
+    this.#oust({ addresses, acknowledged: "any writes that only its history has", forkedBy });
+  }
+
+  /** The replica stops at once, but its owner hears of it only when no restart can undo that (G4, G12). */
+  #oust(reason: Omit<Ousting, "name">): void {
+    const { options, events } = this.context;
+    const ousting = { name: options.cluster.members.find(({ id }) => id === options.id)?.name, ...reason };
     this.#ousted = writeOusting(this.opened.disk, ousting).catch((error: Error) =>
       events.onFault(say`cannot record that this ${REPLICA} must stay stopped: ${error.message}`),
     );
@@ -152,7 +166,13 @@ export class Joining<C, R, Q, A> implements Phase<C> {
     const { opened, lostData, peers, newDiskReason } = this;
     const { appliedUpTo, executed } = opened.executor;
     const status = this.#opening.status();
-    const alarms = [newDiskReason, ...peers.alarms, ...lostData.alarms, opened.committer.alarm];
+    const alarms = [
+      newDiskReason,
+      peers.forks.alarm,
+      ...peers.alarms,
+      ...lostData.alarms,
+      opened.committer.alarm,
+    ];
     return {
       ...status,
       appliedUpTo,

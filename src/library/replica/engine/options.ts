@@ -23,6 +23,8 @@ export interface ServerOptions {
   readonly given?: GivenSettings | undefined;
   /** The roster knows better where this replica is, because it may have been updated while the replica was down. */
   readonly keepsUrl?: boolean | undefined;
+  /** Compares the clocks (T1), even if the machine has no use for the time. */
+  readonly needsTime?: boolean | undefined;
   /** What the state has, in words, for the operator of a replica that is ousted (G4); null if it is empty. */
   readonly acknowledged?: (() => string | null) | undefined;
 }

@@ -10,7 +10,7 @@ import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import { holdersOf } from "../../../paxos/terms/membership.js";
 import type { Message } from "../../../paxos/terms/message.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
-import { fault, replicasOf, type Sentence, say, worded } from "../../faults/sentence.js";
+import { fault, replicasOf, type Sentence, say, type Words, worded } from "../../faults/sentence.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
@@ -165,8 +165,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   #followExecution(): void {
-    const { context, opened, lostData } = this.#joined;
+    const { context, opened, lostData, peers } = this.#joined;
     const { reads } = context;
+    this.#path.subscribe(() => peers.forks.onExecuted());
     this.#path.subscribe(() => lostData.applied());
     this.#path.subscribe((appliedUpTo) => reads.applied(appliedUpTo));
     this.#path.subscribe(() => this.#joined.commit());
@@ -417,7 +418,34 @@ export class Running<C, R, Q, A> implements Phase<C> {
       },
       onBundle: (from, message) => tunnel?.onBundle(from, message),
       onProgram: (from, message) => questions.onMessage(from, message, clock.now()),
+      onCompared: () => this.#followHistories(),
     });
+  }
+
+  /** G12. Call this when a history has been compared, and when the leader has changed. */
+  #followHistories(): void {
+    const { peers } = this.#joined;
+    if (this.#forkReason !== null) this.#refuseAll(this.fenceReason!);
+    if (!this.isLeading) return;
+    // A follower from a later copy of its disk would keep what it has to itself, until the next command forks them.
+    for (const from of peers.linked) {
+      const upTo = peers.forks.upToOf(from);
+      const hasValues = from !== this.#core.memberships.newest.membership.witness;
+      if (hasValues && upTo > this.#core.chosenUpTo) this.#path.post({ kind: "behind", from, upTo });
+    }
+  }
+
+  /** Beside a peer with another history, a replica serves only under a leader that has its own (G12). */
+  get #forkReason(): Sentence | null {
+    const { forks } = this.#joined.peers;
+    return forks.exist && (this.leader === 0 || forks.has(this.leader)) ? forks.alarm : null;
+  }
+
+  /** Call this when the `refusal` or `holdsCommands` of the policy may have changed. */
+  followPolicy(): void {
+    const { fenceReason } = this;
+    if (fenceReason !== null) this.#refuseAll(fenceReason);
+    this.wake();
   }
 
   watchRoster(replica: LocalReplica): RosterWatch {
@@ -517,8 +545,15 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   /** Why this replica rejects all requests; null if it does not. */
   get fenceReason(): string | null {
-    const { reason } = this.#divergence;
+    const reason = this.#fence;
     return reason && worded(reason, this.#joined.context.options.wording);
+  }
+
+  /** `status` must not word this, because a `Wording` may ask for the status. */
+  get #fence(): Words | null {
+    return (
+      this.#divergence.reason ?? this.#forkReason ?? this.#joined.context.options.policy?.refusal ?? null
+    );
   }
 
   get unsoundReason(): string | null {
@@ -583,6 +618,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
    * until no other disk can take its id.
    */
   get #mayPropose(): boolean {
+    if (this.#joined.context.options.policy?.holdsCommands === true) return false;
     if (this.#isBound) return true;
     const { id } = this.#joined.context.options;
     const { diskId } = this.#joined.opened.identity;
@@ -624,7 +660,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       chosenUpTo: Math.max(core.chosenUpTo, joined.appliedUpTo),
       quorums: quorumsOf(core.memberships.newest.membership),
       ...(lease !== undefined && { leaderLease: { ...lease, isHeld } }),
-      isServing: this.unsoundReason === null && !this.isWitness,
+      isServing: this.#fence === null && this.#joined.unsoundReason === null && !this.isWitness,
       ...(core.waitsToVote(now) && { waitsToVote: true }),
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,
@@ -665,6 +701,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
         return;
       case "leader":
         if (!this.#core.isLeading) this.reconciler.onDeposed();
+        this.#joined.peers.forks.onLeader(notice.leader);
+        this.#followHistories();
         events.onLeader(notice.leader, notice.ballot);
         return;
       case "readReady":

@@ -96,7 +96,8 @@ export class WitnessKeeper<C, R, Q, A> implements Timed {
   async #follow({ upTo, meta }: HeldByAll): Promise<void> {
     const { executor, rebuildUpTo, wal } = this.#opened;
     const isBehind = upTo > executor.appliedUpTo;
-    const isNews = !bytesEqual(meta, this.#meta());
+    // The history grows with every slot, which is no reason to write.
+    const isNews = !bytesEqual(metaForWitness({ ...decodeMeta(meta)!, history: undefined }), this.#meta());
     // Even without votes: a damaged segment stays, with all later ones, until the slots that it might hold are skipped.
     const freesSegments = wal.compactable(upTo, 0) > executor.appliedUpTo;
     const isRebuilding = executor.appliedUpTo < rebuildUpTo;
@@ -214,14 +215,14 @@ export function heldByAll<C, R, Q, A>(
   isSettled: boolean,
 ): Uint8Array {
   if (!core.isLeading) throw new Unavailable("this replica does not lead");
-  const { memberships, roster } = executor;
+  const { memberships, roster, history } = executor;
   const { first, firstFrom, newest } = core.memberships;
   const holders = [...(isSettled ? [] : holdersOf(first)), ...holdersOf(newest.membership)];
   const upTo = Math.min(executor.appliedUpTo, ...holders.map((holder) => core.syncedUpTo(holder)));
   const writer = ByteWriter.forShort();
   // Who voted before that is not known any more.
   writer.varint(upTo + 1 < firstFrom ? 0 : upTo);
-  writer.bytes(metaForWitness({ periods: periodsOf(memberships!), roster: roster ?? undefined }));
+  writer.bytes(metaForWitness({ periods: periodsOf(memberships!), roster: roster ?? undefined, history }));
   return writer.take();
 }
 

@@ -13,6 +13,10 @@ import { type GoalsView, isConnected, type SizeRule } from "./goals.js";
 export interface MembershipPolicy extends SizeRule {
   /** Why this replica must not say that it is ready; null if it may. */
   readonly unreadyReason: Words | null;
+  /** Why it must answer no call; null if it may. */
+  readonly refusal: Words | null;
+  /** Whether commands have to wait, because a reason to refuse them may be about to be found. */
+  readonly holdsCommands: boolean;
   readonly alarms: readonly Words[];
   /** Whether another member may be able to take over the vote of this one. */
   readonly hasSpare: boolean;

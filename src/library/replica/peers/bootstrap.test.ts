@@ -172,3 +172,22 @@ test("noise for a genesis changes nothing", () => {
     assert.deepEqual(bootstrap.hear(2, bytes), { save: null, tell: false, fault: null });
   }
 });
+
+// Found by seed 98691317 of the simulator, in release 0.5.0.
+test("a replica votes if the only genesis with its former disk is lost too, and all agree on a new one", () => {
+  const table = new Table();
+  for (const id of [1, 2, 3]) table.start(id, `${id}`.repeat(32));
+  // Replica 2 saves a genesis, of which replica 1 never hears.
+  table.replicas.get(2)!.linkUp(1, table.disks.get(1)!);
+  table.link(2, 3);
+  table.stop(3);
+  const third = table.start(3, "c".repeat(32));
+  table.link(2, 3);
+  assert.ok(third.isDiskUnknown);
+  table.stop(2);
+  table.start(2, "b".repeat(32));
+  table.link(1, 2);
+  table.link(1, 3);
+  table.link(2, 3);
+  assert.deepEqual(table.votes().sort(), [1, 2, 3]);
+});

@@ -56,6 +56,8 @@ export class Bootstrap {
   #members: Disks = new Map();
   #isComplete: boolean;
   #isDiskUnknown = false;
+  /** The replicas whose genesis has had another disk for this one. */
+  readonly #fencedBy = new Set<ReplicaId>();
 
   /** `hasVoted`: the log contains votes or a promise, so the cluster was formed before. */
   constructor(
@@ -214,7 +216,7 @@ export class Bootstrap {
     const own = diskOf(this.#self);
     const isMissing = own === undefined && this.#comesLater;
     if (isMissing && message[0] !== COMPLETE) return NOTHING;
-    if (!this.#isComplete && !isMissing && own !== this.#diskId) return this.#fence();
+    if (!this.#isComplete && !isMissing && own !== this.#diskId) return this.#fence(from);
     const mine = this.#bytes ?? this.#saving;
     if (mine !== null && !bytesEqual(mine, bytes)) return this.#refuse(from, theirs);
     if ((diskOf(from) ?? disk) !== disk) return this.#refuse(from, theirs);
@@ -244,10 +246,13 @@ export class Bootstrap {
     if (this.#isComplete || this.#genesis === null) return step;
     for (const { id } of this.#genesis.members) if (!this.#confirmed.has(id)) return step;
     this.#isComplete = true;
+    // A founder that had another genesis has lost it with its disk, since all of them have saved this one.
+    this.#isDiskUnknown = [...this.#fencedBy].some((id) => !this.#founders.includes(id));
     return { ...step, tell: true };
   }
 
-  #fence(): BootstrapStep {
+  #fence(by: ReplicaId): BootstrapStep {
+    this.#fencedBy.add(by);
     if (this.#isDiskUnknown) return NOTHING;
     this.#isDiskUnknown = true;
     return { ...NOTHING, fault: newDiskFault(this.#self) };

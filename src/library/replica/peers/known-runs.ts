@@ -4,6 +4,7 @@
 
 import { isNoSpace } from "../../../base/no-space.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
+import { advice, Sentence, say } from "../../faults/sentence.js";
 import type { Disk } from "../../wal/disk.js";
 import { replaceFile, sealed, unsealed } from "../../wal/identity.js";
 import { readIntact } from "../../wal/unreadable.js";
@@ -55,14 +56,15 @@ export class KnownRuns {
   }
 
   /** Why `peer` must not connect, as the end of a sentence; null if it may. */
-  refusal(peer: Identity): string | null {
+  refusal(peer: Identity): Sentence | null {
     const last = this.#lastRunOf(peer);
     if (last === undefined || !hasForked(peer, last)) return null;
     if (last.refusedRun !== peer.run) this.#replace({ ...last, refusedRun: peer.run });
-    return (
-      `its data directory is an older copy, which lacks start ${last.incarnation} and may have forgotten votes: ` +
-      "put back the directory that it last ran with; if that is gone, or is refused too, replace the member"
-    );
+    return new Sentence([
+      `its data directory is an older copy, which lacks start ${last.incarnation} and may have forgotten votes: `,
+      "put back the directory that it last ran with; if that is gone, or is refused too, replace the member; ",
+      say`without a majority for that, ${advice("restoreSurvivor")}`,
+    ]);
   }
 
   onLinkUp(peer: Identity): void {

@@ -1,6 +1,8 @@
 // Keeps track of the connections to the other replicas, forms the cluster, and then passes on their messages. Rule: a
-// replica with another disk than in the genesis is sent the genesis, but its messages are ignored (G2).
+// replica with another disk than in the genesis is sent the genesis, but its messages are ignored (G2). So are those
+// of a replica with another history (G12).
 
+import { SINCE } from "../../../base/protocol-versions.js";
 import type { ClusterConfig } from "../../../paxos/cluster/genesis.js";
 import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -25,6 +27,7 @@ import { listMembers } from "../members/member-status.js";
 import { MissingMembers, named } from "../members/missing-members.js";
 import type { Clock, EngineEvents, Identity, LinkFault, Network, NetworkHandlers } from "../ports.js";
 import { type Bootstrap, type BootstrapStep, newDiskFault } from "./bootstrap.js";
+import { Forks, type ForksPorts } from "./forks.js";
 import type { KnownRuns } from "./known-runs.js";
 import { answerTo } from "./newcomers.js";
 import { Rivals, type RivalsOptions } from "./rivals.js";
@@ -36,7 +39,9 @@ const LONG_RESTART_MS = 30_000;
 /** The members of a new cluster that are started together connect within this time. */
 const FIRST_START_MS = 3000;
 
-export interface PeersOptions extends Pick<RivalsOptions, "isRestored" | "onOusted"> {
+export interface PeersOptions
+  extends Pick<RivalsOptions, "isRestored" | "onOusted">,
+    Pick<ForksPorts, "history" | "onOutvoted"> {
   readonly self: ReplicaId;
   readonly members: ClusterConfig["members"];
   readonly clusterId: string;
@@ -63,10 +68,13 @@ export interface Participant {
   onSnapshot(from: ReplicaId, message: SnapshotMessage): void;
   onProgram(from: ReplicaId, message: ProgramMessage): void;
   onBundle(from: ReplicaId, message: BundleMessage): void;
+  /** The history of a peer has been compared with the own. */
+  onCompared(): void;
 }
 
 export class Peers implements NetworkHandlers {
   readonly wording: Wording | undefined;
+  readonly forks: Forks;
   readonly #options: PeersOptions;
   readonly #forming: MissingMembers;
   readonly #rivals: Rivals;
@@ -75,6 +83,8 @@ export class Peers implements NetworkHandlers {
   readonly #linked = new Set<ReplicaId>();
   /** The newest protocol version that each replica knows which has ever been connected, or tried to. */
   readonly #versions = new Map<ReplicaId, number>();
+  /** Those that have sent nothing over their link yet, so they may still refuse this replica. */
+  readonly #unconfirmed = new Map<ReplicaId, Identity>();
   /** Replicas whose connection was lost. */
   readonly #down = new Set<ReplicaId>();
   /** Null until the cluster is formed. */
@@ -103,6 +113,18 @@ export class Peers implements NetworkHandlers {
         bootstrap.isDiskUnknown ? null : say`all ${REPLICA}s are connected, and form the cluster`,
     });
     this.#rivals = new Rivals(options);
+    this.forks = new Forks({
+      ...options,
+      voters: () => this.#membership.voters,
+      send: (to, message) => {
+        if (bootstrap.listensTo(to)) options.network.send([to], message);
+      },
+      deliver: (from, message) => this.onMessage(from, message),
+      onCompared: (peer, hasChanged) => {
+        if (hasChanged) this.#onForkChanged(peer);
+        this.#participant?.onCompared();
+      },
+    });
     this.#majority = new MissingMembers({
       members: () => this.members,
       clock,
@@ -128,7 +150,19 @@ export class Peers implements NetworkHandlers {
 
   /** Connected replicas whose messages are not ignored. */
   get linked(): ReplicaId[] {
-    return [...this.#linked].filter((peer) => this.#options.bootstrap.listensTo(peer));
+    return [...this.#linked].filter((peer) => this.#listensTo(peer));
+  }
+
+  #listensTo(peer: ReplicaId): boolean {
+    return this.#options.bootstrap.listensTo(peer) && !this.forks.has(peer);
+  }
+
+  #onForkChanged(peer: ReplicaId): void {
+    const { events } = this.#options;
+    if (this.forks.has(peer)) events.onFault(this.forks.alarm!);
+    this.#participant?.post({ kind: this.#listensTo(peer) ? "linkUp" : "linkDown", peer });
+    this.#linksChanged();
+    events.onLinks();
   }
 
   get alarms(): readonly Words[] {
@@ -220,6 +254,7 @@ export class Peers implements NetworkHandlers {
 
   stop(): void {
     this.#isStopped = true;
+    this.forks.stop();
     this.#forming.stop();
     this.#majority.stop();
     this.#reserve.stop();
@@ -243,7 +278,7 @@ export class Peers implements NetworkHandlers {
     if (!this.#isStopped) this.#rivals.onHello(hello);
   }
 
-  refusal(peer: Identity): string | null {
+  refusal(peer: Identity): Words | null {
     const { roster, runs } = this.#options;
     this.#versions.set(peer.replica, peer.knownVersion);
     const version = roster()?.version ?? 0;
@@ -269,11 +304,16 @@ export class Peers implements NetworkHandlers {
       if (bytes !== null) clock.soon(() => network.send([replica], { kind: "genesis", bytes }));
       return true;
     }
-    this.#options.runs.onLinkUp(peer);
+    this.#unconfirmed.set(replica, peer);
+    if (peer.knownVersion >= SINCE.histories) this.forks.onLinkUp(replica);
+    else this.forks.onLinkDown(replica);
     this.#linked.add(replica);
     this.#down.delete(replica);
     this.#do(bootstrap.linkUp(replica, peer.diskId));
-    clock.soon(() => this.#tell([replica]));
+    clock.soon(() => {
+      this.#tell([replica]);
+      this.forks.greet(replica);
+    });
     if (bootstrap.listensTo(replica)) this.#participant?.post({ kind: "linkUp", peer: replica });
     else this.#participant?.post({ kind: "linkDown", peer: replica });
     this.#linksChanged();
@@ -287,6 +327,8 @@ export class Peers implements NetworkHandlers {
     this.#down.add(peer);
     this.#options.bootstrap.linkDown(peer);
     this.#rivals.onLinkDown(peer);
+    this.forks.onLinkDown(peer);
+    this.#unconfirmed.delete(peer);
     this.#participant?.post({ kind: "linkDown", peer });
     this.#forming.changed();
     this.#linksChanged();
@@ -294,12 +336,13 @@ export class Peers implements NetworkHandlers {
   }
 
   onCarrying(peer: ReplicaId): void {
-    if (this.#isStopped || !this.#options.bootstrap.listensTo(peer)) return;
+    if (this.#isStopped || !this.#listensTo(peer)) return;
     this.#participant?.post({ kind: "carrying", peer });
   }
 
   onMessage(from: ReplicaId, message: PeerMessage): void {
     const { self, bootstrap, events } = this.#options;
+    if (!this.#isStopped) this.#confirm(from);
     if (this.#isStopped || !bootstrap.listensTo(from)) {
       this.ignored += 1;
     } else if (message.kind === "genesis" && bootstrap.isDismissal(message.bytes)) {
@@ -307,17 +350,24 @@ export class Peers implements NetworkHandlers {
     } else if (message.kind === "genesis") {
       this.#rivals.onGenesis(from, message.bytes);
       if (!this.#isStopped) this.#do(bootstrap.hear(from, message.bytes));
-    } else if (this.#participant === null) {
+    } else if (message.kind === "history") {
+      this.forks.hear(from, message);
+    } else if (this.#participant === null || this.forks.has(from)) {
       this.ignored += 1;
-    } else if (message.kind === "bundle") {
-      this.#participant.onBundle(from, message);
-    } else if (isSnapshotMessage(message)) {
-      this.#participant.onSnapshot(from, message);
-    } else if (isProgramMessage(message)) {
-      this.#participant.onProgram(from, message);
-    } else {
-      this.#participant.post({ kind: "message", from, message });
+    } else if (!this.forks.holds(from, message)) {
+      if (message.kind === "bundle") this.#participant.onBundle(from, message);
+      else if (isSnapshotMessage(message)) this.#participant.onSnapshot(from, message);
+      else if (isProgramMessage(message)) this.#participant.onProgram(from, message);
+      else this.#participant.post({ kind: "message", from, message });
     }
+  }
+
+  /** An old copy that noted the runs of those who refuse it would later refuse their copies of the same age (G2). */
+  #confirm(peer: ReplicaId): void {
+    const identity = this.#unconfirmed.get(peer);
+    if (identity === undefined) return;
+    this.#unconfirmed.delete(peer);
+    this.#options.runs.onLinkUp(identity);
   }
 
   onFault({ text }: LinkFault): void {

@@ -309,6 +309,7 @@ function machineSide<C, R, Q, A>(
     incarnation: identity.incarnation,
     memberships: initial === null ? null : membershipsWith(meta.periods, initial),
     roster: meta.roster ?? null,
+    history: meta.history,
     knownVersion: options.knownVersion ?? PROTOCOL_VERSION,
     removed: () => new MemberRemoved(id),
     appliedUpTo: held.slot,

@@ -2,8 +2,10 @@
 // not delayed. If the machine throws, the command is rejected, as on every other replica (trap F32). Only
 // `StateCorrupt` and `MachineMismatch` stop the replica, because the others do not have the same problem.
 // A machine with `applyInSteps` may pause within a slot. Rule: whoever saves or replaces the state waits for its end.
+
 import { assert } from "../../../base/assert.js";
 import { empty } from "../../../base/empty.js";
+import { allKnow } from "../../../base/protocol-versions.js";
 import { messageOf } from "../../../base/thrown.js";
 import { rosterAfter, type SavedRoster, versionInForce, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { Sessions } from "../../../paxos/cluster/sessions.js";
@@ -21,6 +23,7 @@ import { releaseOf } from "../../wire/handshake.js";
 import { CommandRefused } from "../calls/errors.js";
 import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import { Digesting } from "./digesting.js";
+import { History } from "./history.js";
 import { encodeMeta, membershipsWith, type NotedDigest, periodsOf, type StateMeta } from "./meta.js";
 
 /** How long `run` may take; it finishes the slot, unless the machine pauses. */
@@ -63,6 +66,7 @@ export interface ExecutorOptions<C, R, Q, A> {
   readonly memberships: Memberships | null;
   /** Null if none has been saved yet. */
   readonly roster: SavedRoster | null;
+  readonly history?: History | undefined;
   /** The newest protocol version that this program knows. */
   readonly knownVersion: number;
   /** The error for a replica that was removed. Without it, such a one may be told to upgrade instead. */
@@ -112,6 +116,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   memberships: Memberships | null;
   /** Part of the state, too. Null if none has been saved yet. */
   roster: SavedRoster | null = null;
+  /** Saved with the state. It begins with the roster that says that all members keep one. */
+  history: History | undefined;
   /** The last digest; saved with the state. */
   #noted: NotedDigest | null = null;
   /** Digests that the core has not taken yet. */
@@ -132,6 +138,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#digesting = new Digesting({ machine, interval, now, version: () => versionInForce(this.roster) });
     this.sessions = options.sessions;
     this.memberships = options.memberships;
+    this.history = options.history;
     this.checkVersion(options.roster);
     this.#follow(options.roster);
     this.#resumeDigests(options.noted);
@@ -243,7 +250,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   }
 
   /** The machine has got the state after `slot` from a snapshot. */
-  jump(slot: Slot, { sessions, noted, periods, roster }: StateMeta): void {
+  jump(slot: Slot, { sessions, noted, periods, roster, history }: StateMeta): void {
     assert(!this.isInSlot, "the state is not replaced within a slot");
     const isNewer = slot > this.appliedUpTo || (this.isFenced && slot === this.appliedUpTo);
     assert(isNewer, "a snapshot is void at or below what is executed (A5)");
@@ -254,6 +261,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.appliedUpTo = slot;
     this.chosenUpTo = Math.max(this.chosenUpTo, slot);
     this.sessions = sessions;
+    this.history = history;
     if (this.memberships !== null) this.memberships = membershipsWith(periods, this.memberships);
     this.#follow(roster ?? null);
     this.#resumeDigests(noted);
@@ -307,7 +315,13 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     assert(!this.isInSlot, "the state is not saved within a slot");
     const periods = this.memberships === null ? undefined : periodsOf(this.memberships);
     const roster = this.roster ?? undefined;
-    return encodeMeta({ sessions: this.sessions, noted: this.#noted, periods, roster });
+    return encodeMeta({
+      sessions: this.sessions,
+      noted: this.#noted,
+      periods,
+      roster,
+      history: this.history,
+    });
   }
 
   /** New digests, for the core. Those of a fenced replica must not outvote anyone. */
@@ -351,7 +365,9 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** The entry stays at the front of the queue until it is done. */
   *#apply(entry: ChosenEntry): Generator<undefined, void> {
     assert(entry.slot === this.appliedUpTo + 1, "values are executed in slot order (L3)");
-    for (const command of commandsOf(entry.value)) {
+    const commands = commandsOf(entry.value);
+    this.history?.add(entry, commands);
+    for (const command of commands) {
       if (!this.sessions.execute(command)) continue;
       this.executed += 1;
       while (!this.#execute(command, entry.slot)) yield;
@@ -362,6 +378,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     const roster = rosterAfter(this.roster, entry.slot, entry.value);
     if (roster !== this.roster) {
       this.checkVersion(roster);
+      if (allKnow(roster?.roster, "histories") && !allKnow(this.roster?.roster, "histories"))
+        this.history = History.beginningWith(entry);
       this.#follow(roster);
     }
     this.appliedUpTo = entry.slot;

@@ -1,6 +1,7 @@
 // What is saved together with the machine's state: the session table, the last digest, so that a replica reports the
-// same digest after a restart (C1), who votes on the slots after the state, if that has ever changed (V1), and the
-// roster.
+// same digest after a restart (C1), who votes on the slots after the state, if that has ever changed (V1), the
+// roster, and the history (G12).
+
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { EMPTY_DIGEST, mixNumber } from "../../../base/digest.js";
 import { rosterIn, type SavedRoster } from "../../../paxos/cluster/roster.js";
@@ -8,14 +9,16 @@ import { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import { Memberships, type Period } from "../../../paxos/terms/membership.js";
 import { readPeriod, writePeriod } from "../../../paxos/terms/membership-change.js";
+import { History } from "./history.js";
 
 /**
  * Each of these is written only if it is needed: the digest was computed in steps; the voters have changed; there is a
- * roster.
+ * roster; there is a history.
  */
 const OF_STEPS = 1;
 const PERIODS = 2;
 const ROSTER = 3;
+const HISTORY = 4;
 const NOTHING = -1;
 
 /** The digest of the state after `slot`. */
@@ -40,9 +43,11 @@ export interface StateMeta {
   readonly periods?: Periods | undefined;
   /** Missing if none has been saved yet. */
   readonly roster?: SavedRoster | undefined;
+  /** Missing below protocol version 8. */
+  readonly history?: History | undefined;
 }
 
-export function encodeMeta({ sessions, noted, periods, roster }: StateMeta): Uint8Array {
+export function encodeMeta({ sessions, noted, periods, roster, history }: StateMeta): Uint8Array {
   const writer = ByteWriter.forShort();
   writer.bytes(sessions.encode());
   writer.varint(noted?.slot ?? 0);
@@ -57,6 +62,10 @@ export function encodeMeta({ sessions, noted, periods, roster }: StateMeta): Uin
     writer.varint(ROSTER);
     writer.varint(roster.slot);
     writer.bytes(roster.bytes);
+  }
+  if (history !== undefined) {
+    writer.varint(HISTORY);
+    writer.bytes(history.encode());
   }
   return writer.take();
 }
@@ -75,10 +84,18 @@ export function decodeMeta(bytes: Uint8Array): StateMeta | null {
   if (tag === PERIODS) tag = next();
   const roster = tag === ROSTER ? readRoster(reader) : undefined;
   if (tag === ROSTER) tag = next();
-  if (tag !== NOTHING || periods === null || roster === null || sessions === null || reader.failed)
-    return null;
+  const history = tag === HISTORY ? History.decode(reader.bytes()) : undefined;
+  if (tag === HISTORY) tag = next();
+  if (tag !== NOTHING || reader.failed) return null;
+  if (sessions === null || periods === null || roster === null || history === null) return null;
   const noted = slot === 0 ? null : { slot, digest, ...(isOfSteps && { isOfSteps }) };
-  return { sessions, noted, ...(periods && { periods }), ...(roster && { roster }) };
+  return {
+    sessions,
+    noted,
+    ...(periods && { periods }),
+    ...(roster && { roster }),
+    ...(history && { history }),
+  };
 }
 
 function readRoster(reader: ByteReader): SavedRoster | null {

@@ -56,8 +56,12 @@ export class WitnessState implements DurableState {
 }
 
 /** What a witness needs of the state of a leader. Clients' sessions and digests are of no use to it. */
-export function metaForWitness({ periods, roster }: Pick<StateMeta, "periods" | "roster">): Uint8Array {
-  return encodeMeta({ sessions: new Sessions(), noted: null, periods, roster });
+export function metaForWitness({
+  periods,
+  roster,
+  history,
+}: Omit<StateMeta, "sessions" | "noted">): Uint8Array {
+  return encodeMeta({ sessions: new Sessions(), noted: null, periods, roster, history });
 }
 
 function encode({ slot, meta }: Held): Uint8Array {

@@ -69,7 +69,7 @@ export class Timekeeper {
   }
 
   start(): void {
-    if (usesTime(this.#ports.machine)) this.#clock.start();
+    this.#clock.start();
   }
 
   stop(): void {

@@ -6,7 +6,7 @@ import { test } from "node:test";
 import { until } from "../../../../test/support/until.js";
 import { cart, clusterOf } from "../../objects-for-tests.js";
 
-test("the restored node is not ready", async (t) => {
+test("the restored node is not ready, and answers no call", async (t) => {
   const { folder, members, start } = await clusterOf(t, [1, 2]);
   const secret = "the secret of this year";
   const alone = (id: number) => ({
@@ -33,6 +33,7 @@ test("the restored node is not ready", async (t) => {
   );
   const rivals = /belong to different clusters/;
   await until(() => rivals.test(restored!.status().alarms.join()));
-  assert.deepEqual(await restored!.objects.cart.get("ada").queries.items(), ["tea"]);
   await assert.rejects(restored!.ready({ signal: AbortSignal.timeout(1000) }), rivals);
+  const { commands, queries } = restored!.objects.cart.get("ada");
+  await Promise.all([queries.items(), commands.add("milk")].map((call) => assert.rejects(call, rivals)));
 });

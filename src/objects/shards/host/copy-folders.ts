@@ -12,6 +12,8 @@ export interface Folders {
   list(path: string): Promise<readonly string[]>;
   /** After a crash, the folder is whole or has a name that ends in `.removed`. */
   remove(path: string): Promise<void>;
+  /** Atomic and durable. */
+  rename(from: string, to: string): Promise<void>;
 }
 
 export const NODE_FOLDERS: Folders = {
@@ -20,10 +22,13 @@ export const NODE_FOLDERS: Folders = {
       if (error.code === "ENOENT") return [];
       throw error;
     }),
+  async rename(from, to) {
+    await rename(from, to);
+    await NodeDisk.in(dirname(from)).syncDirectory();
+  },
   async remove(path) {
     const removed = path.endsWith(REMOVED) ? path : path + REMOVED;
-    await rename(path, removed);
-    await NodeDisk.in(dirname(path)).syncDirectory();
+    await NODE_FOLDERS.rename(path, removed);
     await rm(removed, { recursive: true });
   },
 };

@@ -1,9 +1,11 @@
 // Starts, restarts and deletes a node's copy of one shard. Rule: files are deleted only when a roster of the shard
 // shows that their member was removed, or has another folder. Both are final, unlike the plan (H3).
+
 import { assert } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
 import { MachineMismatch } from "../../../library/machine/machine.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
+import { OUSTED_NAME, Ousted } from "../../../library/replica/health/ousted-file.js";
 import { MemberRemoved } from "../../../library/replica/members/member-error.js";
 import type { Share } from "../../machine/saved-objects.js";
 import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
@@ -134,7 +136,7 @@ export class CopyKeeper {
       );
   }
 
-  /** Resolves when the node closes, or the copy has been deleted. Rejects if it has failed. */
+  /** Resolves when the node closes, or the copy has been deleted or set aside. Rejects if it has failed. */
   async #run(id: number): Promise<void> {
     const { hub, folders, dataDir } = this.#options;
     const copy = new Copy(this.#shard, id, this.#view, this.#share, this.#options);
@@ -153,11 +155,22 @@ export class CopyKeeper {
     });
     if (replica.failure instanceof MemberRemoved) this.#removed.add(id);
     const folder = folderOf(dataDir, this.#shard, id);
+    if (replica.failure instanceof Ousted && replica.failure.isForked) return this.#setAside(folder);
     if (isWrong)
       hub.warn({
         text: `shard ${this.#shard}: deleting ${folder}: it was created after this copy lost its data, so it can never vote`,
       });
     if (isWrong || this.#isRemoved(id)) await folders.remove(folder);
     else if (replica.failure !== null && !this.#isClosing) throw replica.failure;
+  }
+
+  /** From then on, the copy counts as lost, and the shard's leader replaces it (G12). */
+  async #setAside(folder: string): Promise<void> {
+    const kept = `${folder}.${OUSTED_NAME}`;
+    await this.#options.folders.rename(folder, kept);
+    this.#options.hub.warn({
+      code: "FORKED",
+      text: `shard ${this.#shard}: a majority of its copies has another history than the one here, as happens after going back to copies of disks, so it is copied again. Writes that only this copy had are now in ${kept}`,
+    });
   }
 }

@@ -1,6 +1,8 @@
 // The Network port of a copy. It needs no handshake, because nodes report who their copies are: two copies are linked
 // while their nodes are connected and both are running.
+
 import { ByteWriter } from "../../../base/bytes.js";
+import { say } from "../../../library/faults/sentence.js";
 import type { Identity, Network, NetworkHandlers } from "../../../library/replica/ports.js";
 import { decodeMessage, encodeMessage } from "../../../library/wire/message-codec.js";
 import type { PeerMessage } from "../../../library/wire/peer-message.js";
@@ -59,7 +61,7 @@ export class CopyNetwork implements Network {
     this.#peers = [...this.#peers.filter((other) => other.id !== id), peer];
     const refusal = this.#handlers.refusal(identity);
     if (refusal !== null)
-      this.#handlers.onFault({ peer: id, text: `the copy on node ${node} is refused: ${refusal}` });
+      this.#handlers.onFault({ peer: id, text: say`the copy on node ${node} is refused: ${refusal}` });
     peer.isUp = refusal === null && this.#handlers.onLinkUp(identity);
   }
 

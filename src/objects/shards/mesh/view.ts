@@ -17,6 +17,8 @@ export interface Surroundings {
   readonly incarnation: number;
   /** Including this one, once it has an id. */
   readonly nodes: ReadonlyMap<NodeId, ConnectedNode>;
+  /** Why this node must answer no call, such as after a restore beside its old cluster (G10). */
+  readonly refusal?: string | undefined;
 }
 
 /** One shard's part of the plan, and its copies on the connected nodes. */

@@ -101,13 +101,15 @@ export class Router implements RouterPort, Backend, Admission {
     await waitUntil(this, () => this.#isFormed, { at: this.clock.now() + this.#timeoutMs, signal });
     if (this.isOpen && !this.#isFormed)
       throw new Unavailable(
-        "this node is not ready yet: it has not joined its cluster, or the shards are not formed",
+        this.view.refusal ??
+          "this node is not ready yet: it has not joined its cluster, or the shards are not formed",
         { cause: signal?.reason },
       );
   }
 
   admit(bytes: number): void {
     this.checkOpen();
+    if (this.view.refusal !== undefined) throw new Unavailable(this.view.refusal);
     if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > WAITING_BYTES)
       throw new Overloaded("too many commands and queries are waiting on this node: try again later");
     this.#waitingBytes += bytes;
@@ -196,6 +198,8 @@ export class Router implements RouterPort, Backend, Admission {
     try {
       await waitUntil(this, () => this.#isFormed, { signal });
       while (this.isOpen) {
+        if (this.view.refusal !== undefined)
+          await waitUntil(this, () => this.view.refusal === undefined, { signal });
         const answer = await route.request(request, { signal, stream });
         if (options.distinct === true) {
           if (last !== null && differingPaths(last.answer, unpack(answer), 1).length === 0) continue;

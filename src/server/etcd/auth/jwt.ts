@@ -39,17 +39,17 @@ export function jwtTokens(
 ): TokenFormat {
   return {
     extensionMs: 0,
-    async sign({ name }, revision) {
+    async sign({ name }, revision, now) {
       if (signing === null) {
         throw new GrpcError(GrpcCode.unknown, "auth: token signing attempted with verify-only key");
       }
-      const exp = Math.ceil((Date.now() + ttlMs) / 1000);
+      const exp = Math.ceil((now + ttlMs) / 1000);
       return new SignJWT({ username: name, revision, exp, cluster })
         .setProtectedHeader({ alg: method, typ: "JWT" })
         .sign(signing);
     },
-    async verify(token) {
-      const options = { algorithms: [method], requiredClaims: ["exp"] };
+    async verify(token, now) {
+      const options = { algorithms: [method], requiredClaims: ["exp"], currentDate: new Date(now) };
       const claims = (await jwtVerify(token, verifying, options).catch(ifInvalid))?.payload;
       if (typeof claims?.username !== "string" || (claims.cluster ?? cluster) !== cluster) return null;
       const revision = revisionIn(claims);

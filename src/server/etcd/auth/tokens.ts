@@ -19,9 +19,9 @@ export interface Claims {
 export interface TokenFormat {
   /** Each use extends a token to this time from now, on the member that sees it. 0: it is never extended. */
   readonly extensionMs: number;
-  sign(user: User, revision: number): Promise<string>;
+  sign(user: User, revision: number, now: number): Promise<string>;
   /** Null if the signature is wrong, or the text is no such token. */
-  verify(token: string): Promise<Claims | null>;
+  verify(token: string, now: number): Promise<Claims | null>;
   /** The revision that it claims, unchecked; 0 if there is none. */
   revisionOf(token: string): number;
 }
@@ -44,10 +44,15 @@ export class Tokens {
   readonly #clock: Pick<Clock, "wallNow">;
   readonly #remembered = new Recent<Remembered>(MAX_REMEMBERED);
 
+  /** `clock` has the cluster's time, so that a member with a wrong clock agrees with the others on a token's end. */
   constructor(format: TokenFormat, access: Access, clock: Pick<Clock, "wallNow">) {
     this.#clock = clock;
     this.format = format;
     this.#access = access;
+  }
+
+  issue(user: User, revision: number): Promise<string> {
+    return this.format.sign(user, revision, this.#clock.wallNow());
   }
 
   /** Null if it has to be checked. Whether its user and password still exist is judged with every request. */
@@ -82,7 +87,7 @@ export class Tokens {
     const known = this.known(token);
     if (known !== null) return known;
     const { secret } = this.#access.accounts.settings;
-    const claims = await this.format.verify(token);
+    const claims = await this.format.verify(token, this.#clock.wallNow());
     if (claims === null) return null;
     const { name, revision, expiresAt } = claims;
     this.#remembered.set(token, { caller: { by: "token", name, revision }, secret, expiresAt, orderedAt: 0 });
@@ -96,12 +101,7 @@ const SIMPLE_FORM = /^([\w-]+)\.(\d{1,15})\.(\d{1,15})\.([\w-]{43})$/;
  * `NAME.REVISION.END.SIGNATURE`. The signature also covers the cluster's id and the user's password hash. So tokens do
  * not work in a restored copy, and the secret in a backup is useless once the passwords have changed.
  */
-export function simpleTokens(
-  access: Access,
-  clusterId: string,
-  ttlMs: number,
-  clock: Pick<Clock, "wallNow">,
-): TokenFormat {
+export function simpleTokens(access: Access, clusterId: string, ttlMs: number): TokenFormat {
   const signed = ({ name, hash }: User, revision: number, expiresAt: number): string => {
     const text = `${Buffer.from(name).toString("base64url")}.${revision}.${expiresAt}`;
     const hmac = createHmac("sha256", access.accounts.settings.secret);
@@ -109,7 +109,7 @@ export function simpleTokens(
   };
   return {
     extensionMs: ttlMs,
-    sign: async (user, revision) => signed(user, revision, clock.wallNow() + ttlMs),
+    sign: async (user, revision, now) => signed(user, revision, now + ttlMs),
     async verify(token) {
       const [, name = "", ...numbers] = SIMPLE_FORM.exec(token) ?? [];
       const user = access.accounts.users.get(Buffer.from(name, "base64url").toString());

@@ -17,7 +17,7 @@ import type { Access } from "../../kv/requests/authorize.js";
 import { BCRYPT_HASH, ROOT } from "../../kv/state/accounts.js";
 import { Logins } from "../auth/logins.js";
 import { costOf, MAX_PASSWORD_BYTES, type PasswordHasher } from "../auth/passwords.js";
-import type { TokenFormat } from "../auth/tokens.js";
+import type { Tokens } from "../auth/tokens.js";
 import { authFailed, authNotEnabled, notAllUpgraded, permissionNotGiven, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import type { MethodPath } from "../calls/rules.js";
@@ -53,7 +53,7 @@ export interface AuthServiceOptions {
   readonly replica: Pick<KvReplica, "roster">;
   readonly store: StoreCalls;
   readonly access: Access;
-  readonly tokens: TokenFormat;
+  readonly tokens: Tokens;
   readonly passwords: PasswordHasher;
   readonly randomHex: RandomHex;
 }
@@ -198,6 +198,6 @@ export class AuthService {
     const user = access.accounts.users.get(name);
     const { revision } = access.accounts.settings;
     if (!(await this.#logins.check({ name, password, hash: user?.hash ?? "" }, call))) throw authFailed();
-    return { header, token: await tokens.sign(user!, revision) };
+    return { header, token: await tokens.issue(user!, revision) };
   }
 }

@@ -1,0 +1,54 @@
+// Planted bugs in the comparison of histories (G12), which `npm run sim:server` must find.
+import type { Mutant } from "./mutant.js";
+
+const FORKS = "src/library/replica/peers/forks.ts";
+
+const BUGS: readonly Mutant[] = [
+  {
+    name: "G12 not compared",
+    what: "members with different histories work together",
+    file: FORKS,
+    find: "if (Number.isFinite(first))",
+    replace: "if (false)",
+  },
+  {
+    name: "G12 not saved",
+    what: "a member starts without the history of its saved state",
+    file: "src/library/replica/startup/open-directory.ts",
+    find: "history: meta.history,",
+    replace: "",
+  },
+  {
+    name: "G12 no landmarks",
+    what: "a history forgets the first command after a restart",
+    file: "src/library/replica/state/history.ts",
+    find: "isLandmark = true;",
+    replace: "",
+  },
+  {
+    name: "G12 witness",
+    what: "a witness gets no history from the leader",
+    file: "src/library/replica/state/witness-state.ts",
+    find: "noted: null, periods, roster, history",
+    replace: "noted: null, periods, roster",
+  },
+  {
+    name: "G12 leader behind",
+    what: "a leader does not fetch the chosen values that only a follower has",
+    file: "src/library/replica/engine/running.ts",
+    find: "if (hasValues && upTo > this.#core.chosenUpTo)",
+    replace: "if (false)",
+  },
+  {
+    name: "G12 no majority",
+    what: "a member gives up its history for that of a single other one",
+    file: FORKS,
+    find: "this.has(from) && this.#isMajority(majority)",
+    replace: "this.has(from)",
+  },
+];
+
+export const FORK_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
+  ...bug,
+  program: "verify/server/main.ts",
+}));
