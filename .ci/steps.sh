@@ -76,6 +76,8 @@ close_steps() {
   failed=$(sum_of fail)
   # Not every program that fails prints a summary.
   if [ "$status" -ne 0 ] && [ "$failed" -eq 0 ]; then failed=1; fi
-  printf '\n%s passed, %s failed, in %d s\n' "$(sum_of pass)" "$failed" "$SECONDS"
+  echo
+  grep -rhE --include='*.log' '^[0-9]+ of [0-9]+ planted bugs are due' "$scratch/logs" || echo 'no planted bugs were counted'
+  printf '%s passed, %s failed, in %d s\n' "$(sum_of pass)" "$failed" "$SECONDS"
   rm -rf "$scratch"
 }

@@ -1,11 +1,13 @@
 // Runs the compiled tests of a suite: `--quick` (the default), `--system`, `--search` or `--tools`. With words, it runs
 // the tests whose path contains one of them, from any suite unless one is named.
+import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { HAS_SQLITE, runOnNewerNode } from "./sqlite-node.js";
 
 const SUITES = ["system", "search", "tools", "quick"];
 /** These start first, in this order, so that no core is idle while a long one finishes. */
@@ -42,7 +44,7 @@ const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part
 /** Tests with these words in their path need `node:sqlite`. For those in src/, another driver will do. */
 const canRun = (file) =>
   !/sqlite|drizzle|objects|wallets/.test(file) ||
-  process.getBuiltinModule("node:sqlite") !== undefined ||
+  HAS_SQLITE ||
   (process.env.TEST_SQLITE_DRIVER !== undefined && /src\/(sqlite|drizzle|objects)\//.test(file));
 
 /** A hook outside any `describe` would also run for the tests of other files. */
@@ -81,22 +83,30 @@ const chosen = readdirSync("dist", { recursive: true })
   .filter((file) => suiteOf(file) === (suite ?? "quick") || (suite === undefined && words.length > 0))
   .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
-const files = chosen.filter(canRun);
-if (files.length < chosen.length) {
-  console.error(`${chosen.length - files.length} files of tests need node:sqlite: run them with Node.js 24`);
-  if (files.length === 0) process.exit(2);
-}
-if (files.length === 0) {
+if (chosen.length === 0) {
   console.error(
     `no test matches ${args.join(" ")}: give --system, --search, --tools, or words from the paths of tests`,
   );
   process.exit(2);
 }
 
-// `node --test` would sort the files by name.
-run({ files: modulesFor(files), concurrency: AT_ONCE, timeout: TIMEOUT_MS })
-  .on("test:fail", () => {
-    process.exitCode = 1;
-  })
-  .compose(new spec())
-  .pipe(process.stdout);
+const files = chosen.filter(canRun);
+const rest = chosen.filter((file) => !canRun(file));
+let failures = 0;
+if (files.length > 0) {
+  // `node --test` would sort the files by name.
+  const report = run({ files: modulesFor(files), concurrency: AT_ONCE, timeout: TIMEOUT_MS })
+    .on("test:fail", () => {
+      failures += 1;
+      process.exitCode = 1;
+    })
+    .compose(new spec());
+  report.pipe(process.stdout);
+  await once(report, "end");
+}
+if (rest.length > 0) {
+  console.log(`\n${rest.length} files of tests need node:sqlite, and run on a newer Node.js`);
+  const status = await runOnNewerNode([fileURLToPath(import.meta.url), ...rest]);
+  if (status !== 0) process.exitCode = status;
+  if (failures > 0) console.log(`\n${failures} failed before that, on Node.js ${process.version}: see above`);
+}

@@ -21,7 +21,7 @@ jobs:
         part:
           [quick, sqlite, system, etcd, programs, release, playground, chaos, simulators, searches, mutants]
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 45
     # .ci/run expects Debian and root. The tests of deploy/ create namespaces.
     container:
       image: node:20-bookworm

@@ -199,3 +199,15 @@ test("a whole run of CI and the hosted workflow both have every part of .ci/run"
   for (const part of parts)
     assert.match(whole, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
 });
+
+test("every simulator is part of `check`, of `test:search`, and of the nightly run with its usual driver", () => {
+  const { scripts } = manifest;
+  // `sim:sessions` is a part of `sim:sqlite`.
+  const simulators = Object.keys(scripts).filter(
+    (name) => name.startsWith("sim:") && name !== "sim:sessions",
+  );
+  for (const name of simulators) {
+    for (const commands of [scripts.check!, scripts["test:search"]!, readText(".ci/nightly")])
+      assert.match(commands, new RegExp(`(^|&& )npm run ${name} `, "m"));
+  }
+});

@@ -7,7 +7,7 @@
 //   --seeds A-B      default 1-100
 //   --walks N        random walks of the core between the seeds; default 1500
 //   --workers N      default: all cores    --limit S    CPU seconds for each bug; default 400
-//   --no-control     leaves out the campaign without a bug
+//   --no-control     leaves out the simulator's campaign without a bug; other catches are still checked
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
@@ -60,6 +60,8 @@ function readPlan(): Plan | string {
   if (!(Number(values.budget) > 0)) return `--budget ${values.budget} is not a number of seconds`;
   const named = chosen(values.only);
   if (typeof named === "string") return named;
+  if (!HAS_SQLITE && named.some(({ needsSqlite }) => needsSqlite))
+    return "some of these bugs need node:sqlite, which `npm run mutants` provides";
   const { quick, changed } = values;
   return {
     campaign: { walks, firstSeed, lastSeed },
@@ -133,10 +135,7 @@ async function control({ campaign, limit }: Plan): Promise<boolean> {
 
 /** Returns the exit status. */
 async function runAll(plan: Plan): Promise<number> {
-  const { campaign, workers, limit, budget, notes } = plan;
-  const mutants = plan.mutants.filter(({ needsSqlite }) => HAS_SQLITE || !needsSqlite);
-  if (mutants.length < plan.mutants.length)
-    console.log(`${plan.mutants.length - mutants.length} bugs need node:sqlite: plant them with Node.js 24`);
+  const { campaign, workers, limit, budget, notes, mutants } = plan;
   const before = readCatches();
   const catches = new Map(before);
   if (notes === "all") for (const [name, last] of before) catches.set(name, { ...last, sources: DUE });
@@ -182,6 +181,7 @@ async function runAll(plan: Plan): Promise<number> {
   }
   const missed = [...verdicts.values()].filter(({ violation }) => violation === null).length;
   console.log(`${inSeconds(spent).trim()} of CPU time for the bugs`);
+  console.log(`${changedAmong(MUTANTS, catches).length} of ${MUTANTS.length} planted bugs are due`);
   console.log(`${verdicts.size - missed} passed, ${missed} failed`);
   return missed === 0 ? 0 : 1;
 }

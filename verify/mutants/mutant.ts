@@ -15,7 +15,7 @@ export interface Mutant extends Edit {
   readonly program?: string;
   /** It can show only with leader leases, so the campaign has only runs with those. */
   readonly hasLeaderLease?: boolean;
-  /** It is left out without `node:sqlite` or another driver in TEST_SQLITE_DRIVER. */
+  /** It cannot be planted without `node:sqlite` or another driver in TEST_SQLITE_DRIVER. */
   readonly needsSqlite?: boolean;
   /** Further changes, if a second check of the same rule would hide the first one. */
   readonly also?: readonly Edit[];

@@ -23,6 +23,9 @@ export interface Verdict extends Found {
   readonly seconds: number;
 }
 
+/** The control runs so far, by their arguments. Many bugs are caught by the same seed. */
+const controls = new Map<string, Promise<Verdict>>();
+
 /** `first` is what caught the bug last time. */
 export async function tryOut(
   mutant: Mutant | null,
@@ -30,14 +33,47 @@ export async function tryOut(
   allowance: Allowance,
   first?: string,
 ): Promise<Verdict> {
+  const args = argumentsFor(mutant, campaign, first);
+  const verdict = await runWith(mutant, { args, tests: mutant?.tests }, allowance);
+  if (verdict.by === null || (mutant?.program ?? mutant?.tests) === undefined) return verdict;
+  // Any failure of these counts as a catch, so the same seed or test must pass without the bug.
+  const { program, tests } = mutant!;
+  const again = program === undefined ? args : [args[0]!, "--seeds", seedIn(verdict.by)!, "--json"];
+  const key = again.join(" ");
+  if (!controls.has(key)) controls.set(key, runWith(null, { args: again, tests }, allowance));
+  const { violation, trouble, isCutShort } = await controls.get(key)!;
+  const failure = violation ?? trouble;
+  if (failure === null) return verdict;
+  return {
+    ...verdict,
+    by: null,
+    violation: null,
+    isCutShort,
+    trouble: `${verdict.by} fails without the bug too: ${failure}`,
+  };
+}
+
+interface Search {
+  readonly args: readonly string[];
+  /** The file that `args` run, if it is one of tests. */
+  readonly tests: string | undefined;
+}
+
+async function runWith(
+  mutant: Mutant | null,
+  { args, tests }: Search,
+  allowance: Allowance,
+): Promise<Verdict> {
   const planted = plant(mutant);
   try {
-    const args = argumentsFor(planted.directory, mutant, campaign, first);
+    // The copy has no tests.
+    if (tests !== undefined)
+      copyFileSync(join(ROOT, compiled(tests)), join(planted.directory, compiled(tests)));
     const { output, code, seconds, killedFor } = await runMetered(planted.directory, args, allowance);
     const none = { by: null, violation: null, trouble: null, isCutShort: killedFor === "signal", seconds };
     if (killedFor !== null)
       return { ...none, trouble: `no verdict after ${seconds.toFixed(0)} s of CPU time` };
-    if (mutant?.tests !== undefined) return { ...none, ...failedTestIn(output) };
+    if (tests !== undefined) return { ...none, ...failedTestIn(output) };
     if (code !== 0) return { ...none, trouble: `the simulator failed: ${lastLine(output)}` };
     return { ...none, ...(JSON.parse(lastLine(output)) as Found) };
   } finally {
@@ -46,16 +82,12 @@ export async function tryOut(
 }
 
 const compiled = (source: string): string => join("dist", source.replace(/\.ts$/, ".js"));
+const seedIn = (by: string): string | undefined => /\bseed (\d+)/.exec(by)?.[1];
 
-function argumentsFor(
-  directory: string,
-  mutant: Mutant | null,
-  { walks, firstSeed, lastSeed }: Campaign,
-  first = "",
-): string[] {
+function argumentsFor(mutant: Mutant | null, { walks, firstSeed, lastSeed }: Campaign, first = ""): string[] {
   if (mutant?.program !== undefined) {
     const [program, ...args] = mutant.program.split(" ");
-    const seed = /\bseed (\d+)/.exec(first)?.[1];
+    const seed = seedIn(first);
     return [compiled(program!), ...args, "--json", ...(seed === undefined ? [] : ["--first", seed])];
   }
   if (mutant?.tests === undefined) {
@@ -66,10 +98,7 @@ function argumentsFor(
       `--first=${first}`,
     ];
   }
-  // The copy has no tests.
-  const file = compiled(mutant.tests);
-  copyFileSync(join(ROOT, file), join(directory, file));
-  return ["--test-reporter=tap", `--test-name-pattern=^${mutant.name}:`, file];
+  return ["--test-reporter=tap", `--test-name-pattern=^${mutant.name}:`, compiled(mutant.tests)];
 }
 
 /** Only a failed assertion counts, because other errors may come from planting the bug. */
