@@ -325,7 +325,7 @@ export class TcpNetwork implements Network {
     return isStranger || verdict !== "free";
   }
 
-  /** Remembers the run at the other end, and tells all other links about it. Not of a peer that refuses this one (G2). */
+  /** Remembers the run of a peer that has accepted this replica (G2), and tells all other links about it. */
   #noteRun(link: Link): void {
     link.isMutual = true;
     this.#reception.admission.admit(link.hello!);

@@ -170,7 +170,9 @@ export class CopyKeeper {
     await this.#options.folders.rename(folder, kept);
     this.#options.hub.warn({
       code: "FORKED",
-      text: `shard ${this.#shard}: a majority of its copies has another history than the one here, as happens after going back to copies of disks, so it is copied again. Writes that only this copy had are now in ${kept}`,
+      text:
+        `shard ${this.#shard}: a majority of its copies has another history than the one here, as happens after going back to copies of disks, ` +
+        `so it is copied again. Writes that only this copy had are now in ${kept}`,
     });
   }
 }
