@@ -22,6 +22,21 @@ export function isInserted(column: Column, value: unknown): boolean {
   return textOf(value) === textOf(column.mapToDriverValue(column.default));
 }
 
+const KEYWORD = /^(?:NULL|TRUE|FALSE|CURRENT_(?:TIME|DATE|TIMESTAMP))$/i;
+const BARE_NAME = /^[a-z_\u0080-\uffff][\w$\u0080-\uffff]*$/i;
+const QUOTED_NAME = /^(?:(?:"[^"]*")+|(?:`[^`]*`)+|\[[^\]]*\])$/;
+
+/** A table's default as an expression. After DEFAULT, and only there, SQLite reads a name as text. */
+export function expressionOf(stored: string): string {
+  if (BARE_NAME.test(stored)) return KEYWORD.test(stored) ? stored : `'${stored}'`;
+  if (!QUOTED_NAME.test(stored)) return stored;
+  const quote = stored.at(-1)!;
+  return `'${stored
+    .slice(1, -1)
+    .replaceAll(quote + quote, quote)
+    .replaceAll("'", "''")}'`;
+}
+
 function textOf(value: unknown): string {
   if (typeof value === "boolean") return String(Number(value));
   return String(value instanceof Uint8Array ? Buffer.from(value) : value);

@@ -10,7 +10,8 @@ import {
   sqliteTable,
   text,
 } from "drizzle-orm/sqlite-core";
-import { driver } from "../sqlite/machines-for-tests.js";
+import { SINCE } from "../base/protocol-versions.js";
+import { driver, execute } from "../sqlite/machines-for-tests.js";
 import { simulate, testCluster } from "../testing/index.js";
 import { drizzleMachine } from "./drizzle-machine.js";
 import type { DrizzleDatabase } from "./session.js";
@@ -248,4 +249,21 @@ test("a changed default that drizzle-kit cannot write into the table stops the n
     putBeside(machine),
     /uses the default of posts\.state, which a later migration changes/,
   );
+});
+
+test("a default that is written like a name is text, once no replica refuses it", () => {
+  const users = sqliteTable("users", { role: text().default("it's"), a: text(), b: text(), c: integer() });
+  const machine = drizzleMachine({
+    driver,
+    schema: { users },
+    migrations: [
+      `CREATE TABLE users (role text DEFAULT "it's", a text DEFAULT bare, b text DEFAULT [x y], c integer DEFAULT true)`,
+    ],
+    commands: { join: (db) => db.insert(users).values({}).returning().get() },
+    queries: {},
+  });
+  machine.durable.useProtocol!(SINCE.namesAsDefaults - 1);
+  assert.throws(() => execute(machine, "join"), /no such column/);
+  machine.durable.useProtocol!(SINCE.namesAsDefaults);
+  assert.deepEqual(execute(machine, "join"), { role: "it's", a: "bare", b: "x y", c: 1 });
 });

@@ -21,10 +21,12 @@ import {
   type SQLiteUpdateConfig,
   sqliteTable,
 } from "drizzle-orm/sqlite-core";
+import { SINCE } from "../base/protocol-versions.js";
+import { rulesIn } from "../sqlite/sql-database.js";
 import { type Call, runningCall, stopReplica } from "./call.js";
 import type { ColumnNames } from "./column-names.js";
 import { callWith, checkFunctions } from "./default-functions.js";
-import { isMiswritten } from "./defaults.js";
+import { expressionOf, isMiswritten } from "./defaults.js";
 import { getTableColumns, orderSelectedFields, SQLiteSyncDialect, storedNameOf } from "./internals.js";
 import { kindOf, ROWID, type StoredColumn, type Tables } from "./tables.js";
 
@@ -48,7 +50,8 @@ export class Dialect extends SQLiteSyncDialect {
   readonly #writable = new WeakMap<Tables, WeakMap<Table, Writable>>();
   /** The names of the schema's tables, whose defaults were checked at the start. */
   readonly #checkedTables: ReadonlySet<string>;
-  #functionCalls = 0;
+  /** Counts what was written, and may be different in the next call. */
+  #varyingParts = 0;
 
   constructor(names: ColumnNames, tables: readonly Table[]) {
     super();
@@ -73,8 +76,8 @@ export class Dialect extends SQLiteSyncDialect {
 
   /** The SQL for the running call, and whether it holds for every call on the same tables. */
   write(query: object): QueryWithTypings & { readonly isReusable: boolean } {
-    const before = this.#functionCalls;
-    return { ...this.#writers.get(query)!(), isReusable: this.#functionCalls === before };
+    const before = this.#varyingParts;
+    return { ...this.#writers.get(query)!(), isReusable: this.#varyingParts === before };
   }
 
   /** Those of the fields that the tables in force have. */
@@ -180,7 +183,7 @@ export class Dialect extends SQLiteSyncDialect {
   #constantOf(column: Column): SQL {
     const stored = this.#stored(column)?.default ?? null;
     const tableName = storedNameOf(column.table);
-    if (stored === null || !this.#checkedTables.has(tableName)) return sql.raw(`(${stored ?? "null"})`);
+    if (stored === null || !this.#checkedTables.has(tableName)) return this.#valueOf(stored ?? "null");
     if (isMiswritten(column, stored)) return sql`${sql.param(column.default, column)}`;
     const { newest, command } = runningCall();
     const name = this.#nameOf(column);
@@ -190,13 +193,21 @@ export class Dialect extends SQLiteSyncDialect {
         `a command of version ${command.version} uses the default of ${tableName}.${name}, which a later migration changes: ${KEEP_DEFINITION}`,
       );
     }
-    return sql.raw(`(${stored})`);
+    return this.#valueOf(stored);
+  }
+
+  /** Synod 0.5.0 refuses a command that needs a default such as "reader", so all replicas must until it is gone. */
+  #valueOf(stored: string): SQL {
+    const expression = expressionOf(stored);
+    if (expression === stored) return sql.raw(`(${stored})`);
+    this.#varyingParts += 1;
+    return sql.raw(`(${rulesIn(runningCall().db) >= SINCE.namesAsDefaults ? expression : stored})`);
   }
 
   #made(make: (() => unknown) | undefined, column: Column): SQL | undefined {
     const { command } = runningCall();
     if (make === undefined || command === null) return undefined;
-    this.#functionCalls += 1;
+    this.#varyingParts += 1;
     const value = callWith(command, () => make.call(column));
     return is(value, SQL) ? value : sql`${sql.param(value ?? null, column)}`;
   }

@@ -2,7 +2,7 @@
 import { type Column, is, SQL, type Table } from "drizzle-orm";
 import type { SqlDatabase, SqlValue } from "../sqlite/sql-database.js";
 import type { ColumnNames } from "./column-names.js";
-import { isInserted, isMiswritten } from "./defaults.js";
+import { expressionOf, isInserted, isMiswritten } from "./defaults.js";
 import { getTableColumns, storedNameOf } from "./internals.js";
 
 export interface StoredColumn {
@@ -79,6 +79,8 @@ function hasDefaultOf(column: Column, stored: string | null, db: SqlDatabase): b
   if (column.default === undefined || column.default === null) return true;
   if (stored === null) return false;
   if (is(column.default, SQL) || isMiswritten(column, stored)) return true;
-  const { value } = db.prepare<{ value: SqlValue }>(`SELECT ${stored} AS value`, { bigints: true }).get()!;
+  const { value } = db
+    .prepare<{ value: SqlValue }>(`SELECT ${expressionOf(stored)} AS value`, { bigints: true })
+    .get()!;
   return isInserted(column, value);
 }

@@ -208,3 +208,13 @@ describe("a restart changes no result", () => {
     execute(machine, { exec: "INSERT INTO unused SELECT stat FROM sqlite_stat1" });
   });
 });
+
+test("a default that no command can use, and another order than Prisma's, are reported at the start", async () => {
+  const faults: string[] = [];
+  const folder = prismaFolder({
+    "20260301_tags": TAGS,
+    "20260301120000_visits": "CREATE TABLE visits (day DEFAULT (date('now', 'localtime')))",
+  });
+  await (await opened(anySql(folder), scratchFolder(), faults)).durable.close();
+  assert.match(faults.join(), /table visits would make writes fail.*20260301_tags runs later/);
+});

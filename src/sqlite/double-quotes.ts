@@ -22,7 +22,7 @@ interface ViewOrTrigger {
   readonly tbl_name: string;
 }
 
-/** `db` must be empty. A migration that fails, and those after it, are left for the machine to report. */
+/** `db` has the schema before them. A migration that fails, and those after it, are left for the machine to report. */
 export function withStandardQuotes(migrations: readonly Migration[], db: Connection): Migration[] {
   let hasFailed = false;
   db.exec("PRAGMA foreign_keys = OFF; BEGIN");
@@ -103,22 +103,26 @@ export function checkQuotes(db: Connection): void {
 function errorOfUsing({ type, tbl_name: name }: ViewOrTrigger, db: Connection): string | null {
   const table = quoted(name);
   if (type === "view") return errorOf(() => db.prepare(`SELECT * FROM ${table}`));
+  return errorsOfWriting(name, db).find((error) => UNKNOWN_WORD.test(error)) ?? null;
+}
+
+/** What SQLite says when it compiles each kind of write, with the defaults and triggers of the table. */
+export function errorsOfWriting(name: string, db: Connection): string[] {
+  const table = quoted(name);
   const columns = db.rows<{ name: string }>("SELECT name FROM pragma_table_info(?)", name);
   const uses = [
     `INSERT INTO ${table} DEFAULT VALUES`,
     `UPDATE ${table} SET ${columns.map(({ name }) => `${quoted(name)} = NULL`).join(", ")}`,
     `DELETE FROM ${table}`,
   ];
-  return (
-    uses.map((use) => errorOf(() => db.prepare(use))).find((error) => UNKNOWN_WORD.test(error ?? "")) ?? null
-  );
+  return uses.flatMap((use) => errorOf(() => db.prepare(use)) ?? []);
 }
 
 function inSingleQuotes(token: Token): string {
   return `'${contentOf(token).replaceAll("'", "''")}'`;
 }
 
-function errorOf(run: () => unknown): string | null {
+export function errorOf(run: () => unknown): string | null {
   try {
     run();
     return null;

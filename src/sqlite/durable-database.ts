@@ -56,6 +56,8 @@ export class DurableDatabase<State extends OpenState> implements DurableState {
   #tell: StatePlace["tell"] = () => {};
   #hasFallback = false;
   #commandBytes = 0;
+  /** Those that the members have, as far as the log has been executed. */
+  engines: readonly string[] = [];
 
   /** Throws if the first state cannot be made. */
   constructor(owner: DatabaseOwner<State>) {
@@ -146,6 +148,10 @@ export class DurableDatabase<State extends OpenState> implements DurableState {
         { cause },
       );
     }
+  }
+
+  useEngines(engines: readonly string[]): void {
+    this.engines = engines;
   }
 
   /** Call this before a command is executed. */

@@ -10,9 +10,13 @@ const PROBE = `
   CREATE TEMP TABLE _synod_child (a, id AS (_synod_read(a)) REFERENCES _synod_parent DEFERRABLE INITIALLY DEFERRED);
   INSERT INTO _synod_child VALUES (0)`;
 
+const MOST_VIOLATIONS = 2 ** 30;
+
 export class ForeignKeys {
   readonly #connection: Connection;
   #reads = 0;
+  /** The parent that the child of the probe refers to. */
+  #parent: bigint | null = null;
   /** Whether the schema may have any. */
   areUsed = false;
   /** Whether one of them may be deferred. */
@@ -22,7 +26,7 @@ export class ForeignKeys {
     this.#connection = connection;
     connection.define("_synod_read", true, () => {
       this.#reads += 1;
-      return null;
+      return this.#parent;
     });
     connection.exec(PROBE);
   }
@@ -42,6 +46,26 @@ export class ForeignKeys {
     const isViolated = this.#reads > before;
     this.#connection.statement("DELETE FROM _synod_parent").run();
     return isViolated;
+  }
+
+  /** Sets SQLite's count to 0, for violations of a key that is gone. It may be below 0, so this tries both ways. */
+  forgetViolations(): void {
+    for (let reach = 1, step = -1; reach <= MOST_VIOLATIONS; reach *= 2, step = -step) {
+      for (let i = 0; i < reach; i += 1) {
+        if (!this.isOneViolated()) return;
+        this.#addToCount(step);
+      }
+    }
+    throw new Error("the violations of a dropped foreign key cannot be cleared");
+  }
+
+  /** The child finds its parent, for -1, or loses it, for 1. */
+  #addToCount(step: number): void {
+    this.#parent = step < 0 ? 0n : null;
+    this.#connection.statement("INSERT INTO _synod_parent VALUES (0)").run();
+    this.#parent = step < 0 ? null : 0n;
+    this.#connection.statement("DELETE FROM _synod_parent").run();
+    this.#parent = null;
   }
 
   /** A table whose rows would be deleted or changed if `table` was dropped now; undefined if there is none. */

@@ -11,6 +11,7 @@ import { dropHeldTable, machineOf } from "./held-table.js";
 import { HISTORY_TABLES, importedVersion, SAY_HOW_MANY } from "./imported-version.js";
 import type { Migration } from "./migration.js";
 import { checkSchema } from "./same-schema.js";
+import { checkUsable } from "./schema-flaws.js";
 import { SqlState } from "./sql-state.js";
 import { examine } from "./sql-text.js";
 
@@ -68,6 +69,7 @@ function adapt(db: Connection, { sqlite, migrations, given }: Import): number {
   } finally {
     expected.close();
   }
+  checkUsable(db);
   checkIntegrity(db);
   checkParents(db);
   return version;

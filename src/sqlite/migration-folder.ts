@@ -1,5 +1,7 @@
 // Reads the migrations that drizzle-kit or Prisma has written. Rule: every checkout of a folder gives the same texts in
 // the same order, on any system and in any locale, because replicas compare them.
+
+import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -40,6 +42,7 @@ export function migrationsIn(folder: string | URL): WrittenMigration[] {
   return files.map(({ path, tool, name, writtenAt }) => ({
     sql: textOf(path).replaceAll(BREAKPOINT, ";"),
     label: { tool, name, hash: toolHashOf(readFileSync(path)), writtenAt },
+    fileHash: createHash("sha256").update(readFileSync(path)).digest("hex"),
   }));
 }
 

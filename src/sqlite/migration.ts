@@ -7,6 +7,8 @@ export interface WrittenMigration {
   readonly sql: string;
   /** Only those of a folder have one. */
   readonly label?: MigrationLabel | undefined;
+  /** SHA-256 of its file as it is, with any mix of line ends. */
+  readonly fileHash?: string;
 }
 
 export interface Migration extends WrittenMigration {

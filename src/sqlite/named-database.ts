@@ -1,5 +1,6 @@
 // The durable state of `sqliteMachine`: a `DurableDatabase` with the program's migrations and the cluster's rules.
 import { randomUUID } from "node:crypto";
+import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PROTOCOL_VERSION } from "../base/protocol-versions.js";
@@ -8,7 +9,9 @@ import type { Sqlite } from "./connection.js";
 import { DurableDatabase } from "./durable-database.js";
 import { importDatabase } from "./import-database.js";
 import type { Migration } from "./migration.js";
+import { flawsOfSchema } from "./schema-flaws.js";
 import { rulesOf, SqlState } from "./sql-state.js";
+import { inPrismaOrder, TOOLS } from "./tool-tables.js";
 
 const NEWEST_RULES = rulesOf(PROTOCOL_VERSION);
 
@@ -22,6 +25,9 @@ export interface Commands {
 }
 
 export class NamedDatabase extends DurableDatabase<SqlState> {
+  /** Not refusals, because a cluster may run with these migrations, and cannot edit them. */
+  readonly #faults: readonly string[];
+
   /** Throws if one of the `migrations` fails. */
   constructor(sqlite: Sqlite, migrations: readonly Migration[], commands: Commands) {
     super({
@@ -35,11 +41,29 @@ export class NamedDatabase extends DurableDatabase<SqlState> {
       resume: (state, tell) => resume(state, commands, tell),
       import: (path, given, mustSync) => importDatabase(path, { sqlite, migrations, given, mustSync }),
     });
+    this.#faults = [
+      ...flawsOfSchema(this.state.file.connection).map((flaw) => `the ${flaw}`),
+      ...orderFaults(migrations),
+    ];
+  }
+
+  override async openIn(place: StatePlace): Promise<void> {
+    await super.openIn(place);
+    for (const fault of this.#faults) place.tell(fault);
   }
 
   /** Where migrations can be tried on a copy of the database. */
   get trialPath(): string {
     return this.sparePath ?? join(tmpdir(), `synod-trial-${randomUUID()}.db`);
+  }
+
+  /** A replica that finds its disk full during such `migrations` has to stop, and a majority might. */
+  obstacleTo(migrations: readonly string[]): string | null {
+    const copies = this.state.copiesFor(migrations);
+    const { path } = this.state.file;
+    if (copies === 0 || this.room() >= copies * (statSync(path, { throwIfNoEntry: false })?.size ?? 0))
+      return null;
+    return `its migrations need ${copies === 1 ? "a copy" : "two copies"} of ${path}: free some space on that disk`;
   }
 
   /** A new database has the newest rules unless its cluster is older. One with a state never goes back. */
@@ -64,4 +88,13 @@ function resume(state: SqlState, commands: Commands, tell: StatePlace["tell"]): 
     `an SQL function now returns different results, so these indexes were rebuilt: ${rebuilt.join(", ")}. ` +
       "Replicas can differ until all have the same functions",
   );
+}
+
+function orderFaults(migrations: readonly Migration[]): string[] {
+  if (migrations[0]?.label?.tool !== TOOLS.prisma) return [];
+  const late = inPrismaOrder(migrations).find((migration, i) => migration !== migrations[i]);
+  if (late === undefined) return [];
+  return [
+    `the migration ${late.label!.name} runs later here than with Prisma, which may give other rows: begin all names with a time of 14 digits`,
+  ];
 }

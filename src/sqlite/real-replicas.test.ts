@@ -152,3 +152,20 @@ test("while their versions of SQLite differ, replicas say so and find a differen
   assert.deepEqual(column(await three!.queries.all(ITEMS)), ["old"]);
   assert.match(anySql().engine, /^SQLite 3\.\d+\.\d+ \((?:node:sqlite|better-sqlite3)\)$/);
 });
+
+test("a migration that needs a copy of the database waits for a replica without room", async (t) => {
+  const { faults, start } = await clusterOf(t, [1]);
+  const first = `${ORDERS}; CREATE TABLE lines (id REFERENCES orders)`;
+  const old = start(1, { machine: anySql([first]) });
+  await old.commands.order("tea");
+  await old.close();
+  let room = 0;
+  const machine = anySql([first, "DROP TABLE lines"]);
+  Object.assign(machine.durable, { room: () => room });
+  const replica = start(1, { machine });
+  await replica.ready();
+  await until(() => /need a copy of .* free some space/.test(faults.join()));
+  assert.equal(await replica.queries.version(), 1);
+  room = 2 ** 30;
+  await until(async () => (await replica.queries.version()) === 2);
+});

@@ -6,6 +6,7 @@ import { crc32 as shortCrc32 } from "../base/crc32.js";
 import { EMPTY_DIGEST, mixNumber } from "../base/digest.js";
 import { encodeUtf8 } from "../base/utf8.js";
 import { type Connection, quoted, type StoredValue } from "./connection.js";
+import { localErrorOf } from "./driver.js";
 
 /** Part of the state, so the same on every replica. */
 export interface DigestState {
@@ -103,12 +104,21 @@ export class RowDigest {
     return isDue;
   }
 
+  /** None if no replica can read them, as with a column whose name is not UTF-8. All would stop otherwise. */
+  *#rowsOf(sql: string): Iterable<object> {
+    try {
+      yield* this.#connection.prepare(sql).iterate();
+    } catch (error) {
+      if (localErrorOf(error) !== null) throw error;
+    }
+  }
+
   #readOn(): void {
     const { state } = this;
     const left = { rows: READ_ROWS, bytes: READ_BYTES };
     for (; state.table < this.#tables.length; state.table += 1) {
       const sql = readingOf(this.#tables[state.table]!, state.table, state.after);
-      for (const row of this.#connection.prepare(sql).iterate()) {
+      for (const row of this.#rowsOf(sql)) {
         const { hash, key } = row as { hash: number; key: string };
         state.sum = (state.sum + (hash >>> 0)) >>> 0;
         state.after = key;

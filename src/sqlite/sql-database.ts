@@ -53,13 +53,22 @@ export type Method = "run" | "get" | "all" | "exec";
 export interface SqlRunner {
   /** False while the running command must do exactly what it does in Synod 0.4.0. */
   readonly hasSteadyRules: boolean;
+  /** The last protocol version in force that has changed the results of commands. */
+  readonly rules: number;
   execute(statement: Examined, method: Method, parameters: readonly unknown[], form?: RowForm): unknown;
   savepoint(run: () => unknown): unknown;
 }
 
+const runners = new WeakMap<SqlDatabase, () => SqlRunner>();
+
+/** As in `SqlRunner`, for what Synod builds on a database. */
+export function rulesIn(db: SqlDatabase): number {
+  return runners.get(db)!().rules;
+}
+
 export function sqlDatabase(current: () => SqlRunner): SqlDatabase {
   const statements = new ByForm((sql, form) => statementOf(examine(sql), form, current));
-  return {
+  const db: SqlDatabase = {
     prepare<Row>(sql: string, options?: RowForm & { readonly buffers?: boolean | undefined }) {
       const statement = statements.get(sql, options);
       return (options?.buffers === true ? withBuffers(statement, current) : statement) as SqlStatement<Row>;
@@ -72,6 +81,8 @@ export function sqlDatabase(current: () => SqlRunner): SqlDatabase {
         throw new TypeError("a transaction must be synchronous, like its command: remove async and await");
       }) as Result,
   };
+  runners.set(db, current);
+  return db;
 }
 
 function statementOf(statement: Examined, form: RowForm, current: () => SqlRunner): SqlStatement<object> {

@@ -22,7 +22,12 @@ import { generatorOf } from "./time-and-chance.js";
  * The protocol versions that have changed the results of commands. The format of a file is a position in this list,
  * from 1: it has the same tables, and says by which rules the next commands are executed.
  */
-const RULES: readonly number[] = [SINCE.firstState, SINCE.plainSqlite, SINCE.steadySqlite];
+const RULES: readonly number[] = [
+  SINCE.firstState,
+  SINCE.plainSqlite,
+  SINCE.steadySqlite,
+  SINCE.namesAsDefaults,
+];
 
 /** The latest rules that a cluster with this protocol version has. */
 export function rulesOf(protocolVersion: number): number {
@@ -297,6 +302,14 @@ export class SqlState implements SqlRunner {
     return migrations
       .map(keysIn)
       .some(({ turnsOff, dropsTable, needsKeys }) => needsKeys && !turnsOff && !dropsTable);
+  }
+
+  /** How many copies of the database it takes to run the `migrations`. */
+  copiesFor(migrations: readonly string[]): number {
+    return (
+      Number(this.#needKeysOff(migrations, this.#isUpgraded)) +
+      Number(this.needSeparateTransactions(migrations))
+    );
   }
 
   /** Opens a copy of the present state, for a trial. */

@@ -120,6 +120,8 @@ export function sqliteMachine<
     namedStateOf(durable, migrations),
   );
   const { apply, decode, encode } = named.machine;
+  const control = named.machine.control!;
+  control.obstacle = () => durable.obstacleTo(migrations.slice(control.inForce()).map(({ text }) => text));
   return {
     ...named.machine,
     decode(bytes) {

@@ -27,7 +27,7 @@ export function generatorOf(number: number, random: () => number): Random {
 }
 
 /** With the position of their first time value. */
-const TIME_FUNCTIONS = {
+export const TIME_FUNCTIONS: Readonly<Record<string, number>> = {
   date: 0,
   time: 0,
   datetime: 0,

@@ -3,7 +3,7 @@
 import { createHash, randomUUID } from "node:crypto";
 import type { MigrationLabel } from "../library/machine/manifest.js";
 import type { Connection } from "./connection.js";
-import type { Migration } from "./migration.js";
+import type { Migration, WrittenMigration } from "./migration.js";
 
 export const DRIZZLE_TABLE = "__drizzle_migrations";
 export const PRISMA_TABLE = "_prisma_migrations";
@@ -23,6 +23,11 @@ export function toolHashOf(content: Buffer): string {
   return createHash("sha256")
     .update(content.toString("latin1").replaceAll("\r\n", "\n"), "latin1")
     .digest("hex");
+}
+
+/** Prisma sorts names as a dictionary does, so "_" comes before the digits. This is the same in every locale. */
+export function inPrismaOrder<Each extends WrittenMigration>(migrations: readonly Each[]): Each[] {
+  return migrations.toSorted((a, b) => a.label!.name.localeCompare(b.label!.name, "en"));
 }
 
 export function notedByDrizzle(db: Connection): NotedMigration[] {
@@ -68,7 +73,7 @@ export function positionsOf(noted: readonly NotedMigration[], migrations: readon
 }
 
 /** A tool may have read the file with either kind of line ends. */
-function hashesOf({ sql, label }: Migration): string[] {
+export function hashesOf({ sql, label }: WrittenMigration): string[] {
   const unix = sql.replaceAll("\r\n", "\n");
   const hashes = [unix, unix.replaceAll("\n", "\r\n")].map((text) =>
     createHash("sha256").update(text).digest("hex"),

@@ -111,6 +111,62 @@ const BUGS: readonly Mutant[] = [
     find: "clock.now() + GRACE_MS",
     replace: "0",
   },
+  {
+    name: "database begin dropped",
+    what: "a call may begin what its closing stream then drops",
+    file: "src/sqlite/database/hrana/stream.ts",
+    find: "this.#refuseUnfinished(results);",
+    replace: ";",
+  },
+  {
+    name: "database lost transaction resumed",
+    what: "a stream that has lost its transaction goes on in autocommit",
+    file: "src/sqlite/database/hrana/service.ts",
+    find: ": stateIn(baton)",
+    replace: ": stateIn(baton) ?? undefined",
+  },
+  {
+    name: "database gone client served",
+    what: "a client that has given up stays in the queue of writers",
+    file: `${SESSIONS}/session.ts`,
+    find: "this.#sessions.writers.dropGone();",
+    replace: "",
+  },
+  {
+    name: "database reservation ignored",
+    what: "the lock goes to others while a migration blocks its holder",
+    file: `${SESSIONS}/lock-keeper.ts`,
+    find: "owner === 0 ?",
+    replace: "true ?",
+  },
+  {
+    name: "database room not asked",
+    what: "a migration is proposed although a replica has no room for its copy",
+    file: `${SESSIONS}/committer.ts`,
+    find: "roomBytes > 0",
+    replace: "false",
+  },
+  {
+    name: "database dropped key unchecked",
+    what: "a transaction may violate a deferred key if it drops that key",
+    file: STATE,
+    find: "mayHaveDroppedKey ||",
+    replace: "",
+  },
+  {
+    name: "database old violations kept",
+    what: "the violations in an entry of 0.5.0 fail the next commit of the file",
+    file: STATE,
+    find: "file.keys.forgetViolations()",
+    replace: "null",
+  },
+  {
+    name: "database half an entry",
+    what: "an entry that differs from its trial keeps its first steps",
+    file: STATE,
+    find: "if (difference === null)",
+    replace: "if (true)",
+  },
 ];
 
 export const DATABASE_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({

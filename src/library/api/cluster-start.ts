@@ -55,6 +55,7 @@ export class ClusterStart<C, R, Q, A> {
       try {
         if (!this.#mustWait()) {
           await replica.catchUp(signal);
+          await this.#engineRecorded(signal);
           await this.#programRecorded(signal);
           this.#hasCaughtUp = true;
           return;
@@ -72,6 +73,16 @@ export class ClusterStart<C, R, Q, A> {
         });
       }
     }
+  }
+
+  /** Only then can a different engine be reported, on another replica or at the next start of this one. */
+  async #engineRecorded(signal: CancelSignal | undefined): Promise<void> {
+    const replica = this.#replica;
+    const { engine, options } = replica;
+    if (engine === undefined) return;
+    const isRecorded = (): boolean =>
+      replica.roster?.members.find(({ id }) => id === options.id)?.engine === engine;
+    await waitUntil(replica, isRecorded, { at: this.clock.now() + PATIENCE_MS, signal });
   }
 
   /** On the last replica of a deploy, the first request should find the new version. On the others it cannot. */

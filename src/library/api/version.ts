@@ -31,13 +31,17 @@ export async function keepVersion<C, R, Q, A>(replica: Replica<C, R, Q, A>): Pro
     return NOTHING;
   });
   const { id } = replica.status();
+  let toldObstacle: string | null = null;
   while (replica.isOpen) {
     await waitUntil(replica, () => replica.leader !== 0 && !isProgramRecorded(replica));
     if (!replica.isOpen) return;
     const { leader } = replica;
     const inForce = control.inForce();
     const withCommands = usesManifest(replica);
-    await reportToLeader(replica, VERSIONS, encodeReport(id, control, withCommands));
+    const obstacle = replica.isReadable ? (control.obstacle?.() ?? null) : null;
+    if (obstacle !== null && obstacle !== toldObstacle) replica.report(`cannot ${RAISING}: ${obstacle}`);
+    toldObstacle = obstacle;
+    if (obstacle === null) await reportToLeader(replica, VERSIONS, encodeReport(id, control, withCommands));
     const hasNews = (): boolean =>
       replica.leader !== leader || control.inForce() !== inForce || usesManifest(replica) !== withCommands;
     await waitUntil(replica, hasNews, { at: clock.now() + REPORT_MS });

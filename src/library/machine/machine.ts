@@ -88,6 +88,8 @@ export interface MachineControl {
    * With `commands`, the names that all replicas know, it also records the `manifest`.
    */
   raise(version: number, now?: number, commands?: readonly string[]): Uint8Array;
+  /** Why this replica could not run its pending migrations now; null if it could. The cluster waits meanwhile. */
+  obstacle?(): string | null;
   /** A checksum of each migration, by its version. That comes into force only if all replicas have the same. */
   readonly migrationSums?: ReadonlyMap<number, number> | undefined;
   /** Without it, each replica starts from the first state of its own program. */
@@ -239,6 +241,8 @@ export interface DurableState {
    * changed. That happens at the same slot on every replica.
    */
   useProtocol?(protocolVersion: number): void;
+  /** Gets the `engine` of each replica that has told the cluster of one, at the same times as `useProtocol`. */
+  useEngines?(engines: readonly string[]): void;
   /**
    * Set this to `true` if `snapshot` gives the state of the last `commit` instead of the current one, for example
    * because it copies a file. The replica commits first if it needs a later state.

@@ -2,7 +2,7 @@
 import type { StoredValue } from "../connection.js";
 import type { HttpAnswer } from "./hrana/service.js";
 
-export type Send = (path: string, body: string) => Promise<HttpAnswer>;
+export type Send = (path: string, body: string, gone?: AbortSignal) => Promise<HttpAnswer>;
 type Values = readonly StoredValue[] | Readonly<Record<string, StoredValue>>;
 export type Query = string | { readonly sql: string; readonly args: Values };
 

@@ -111,8 +111,8 @@ function lifeOf(replica: DatabaseReplica): Life {
   crashed.catch(() => {
     isDead = true;
   });
-  const client = new TestClient((path, body) =>
-    isDead ? crashed : Promise.race([crashed, service.answer("POST", path, body)]),
+  const client = new TestClient((path, body, gone) =>
+    isDead ? crashed : Promise.race([crashed, service.answer("POST", path, body, gone)]),
   );
   return { sessions, client, crashed, crash };
 }

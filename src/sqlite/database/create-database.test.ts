@@ -1,17 +1,20 @@
 // `createDatabase` with real files and sockets: its options, the port, files in and out, and other kinds of members.
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { createHash } from "node:crypto";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { get } from "node:https";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "../../../test/support/free-port.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { until } from "../../../test/support/until.js";
 import { createReplica } from "../../index.js";
 import { CertificateFolder } from "../../transport/tls/certificates-for-tests.js";
 import { extractDatabase } from "../extract-database.js";
-import { anySql, driver, ORDERS, plainDatabase } from "../machines-for-tests.js";
+import { anySql, driver, ORDERS, plainDatabase, prismaFolder } from "../machines-for-tests.js";
 import { TestClient } from "./client-for-tests.js";
+import { olderDriver } from "./cluster-for-tests.js";
 import { createDatabase, type DatabaseOptions } from "./create-database.js";
 import type { DatabaseFetch } from "./hrana/fetch-type.js";
 
@@ -37,9 +40,10 @@ async function clusterOf(t: TestContext, ids: readonly number[] = [1]) {
   const start = (id: number, more: Partial<DatabaseOptions> = {}) => {
     const place = more.join === undefined ? { id, members } : { address: address(id) };
     const database = createDatabase({ ...place, dataDir: join(folder, `${id}`), driver, ...more });
-    database.on("fault", () => {});
+    const faults: string[] = [];
+    database.on("fault", ({ text }) => faults.push(text));
     t.after(() => database.close());
-    return { database, client: clientOf(database.fetch) };
+    return { database, faults, client: clientOf(database.fetch) };
   };
   return { folder, members, address, start };
 }
@@ -183,4 +187,169 @@ test("a witness serves no client, and a new member gets the rows", async (t) => 
   await database.ready();
   await client.execute("INSERT INTO orders (item) VALUES ('jam')");
   assert.deepEqual(await two!.client.rows(ITEMS), [["tea"], ["jam"]]);
+});
+
+function replaceInFile(path: string, from: string, to: string): void {
+  writeFileSync(path, readFileSync(path, "latin1").replaceAll(from, to), "latin1");
+}
+
+test("a client that gives up on the port frees its stream, and writes nothing", async (t) => {
+  const { start, address } = await clusterOf(t);
+  const { database, client } = start(1, { idleTransactionMs: 600_000, busyTimeoutMs: 600_000 });
+  await client.execute(ORDERS);
+  const { url } = await database.listen({ address: address(2), authToken: TOKEN, maxStreams: 1 });
+  const isFree = () =>
+    clientOf(fetch, url)
+      .stream()
+      .close()
+      .then(
+        () => true,
+        () => false,
+      );
+  const holder = await client.begin();
+  const gone = new AbortController();
+  const impatient = clientOf((input, init) => fetch(input, { ...init, signal: gone.signal }), url);
+  const failed = assert.rejects(impatient.execute("INSERT INTO orders (item) VALUES ('tea')"), {
+    name: "AbortError",
+  });
+  await until(async () => !(await isFree()));
+  gone.abort();
+  await failed;
+  await until(isFree);
+  await holder.close();
+  assert.equal((await client.execute("DELETE FROM orders")).changes, 0);
+});
+
+test("a file whose tables could not be written is refused", async (t) => {
+  const { folder, start } = await clusterOf(t);
+  const files = [
+    ["CREATE TABLE t (at DEFAULT (time('now', 'localtime')))", /its table t would make writes fail/],
+    ["CREATE TABLE t (cafX)", /column t.caf. is not UTF-8/],
+    ["CREATE TABLE t (id DEFAULT (uuid()))", /table t cannot be written .*uuid/],
+    ["CREATE TABLE pragma_notes (a)", /begins with pragma_/],
+  ] as const;
+  for (const [i, [sql, message]] of files.entries()) {
+    const restore = join(folder, `${i}.db`);
+    const db = plainDatabase(restore);
+    db.exec(sql);
+    db.close();
+    replaceInFile(restore, "cafX", "caf\xe9");
+    await assert.rejects(start(1, { restore, dataDir: `${restore}.data` }).database.ready(), {
+      code: "BAD_BACKUP",
+      message,
+    });
+  }
+});
+
+test("a table that the digest cannot read stops no replica", async (t) => {
+  const { folder, start } = await clusterOf(t);
+  const first = start(1);
+  await first.client.script(`${ORDERS}; CREATE TABLE imported (cafX)`);
+  await first.database.close();
+  replaceInFile(join(folder, "1/sqlite/state-1.db"), "cafX", "caf\xe9");
+  const { client } = start(1);
+  await Promise.all(
+    Array.from({ length: 1024 }, () => client.execute("INSERT INTO orders (item) VALUES ('tea')")),
+  );
+  assert.equal((await client.rows(ITEMS)).length, 1024);
+});
+
+test("a write that rests on a damaged row is skipped, and no other is taken until a majority agrees", async (t) => {
+  const { folder, start } = await clusterOf(t, [1, 2, 3]);
+  const [one, two, three] = [1, 2, 3].map((id) => start(id));
+  await Promise.all([one, two, three].map((each) => each!.database.ready()));
+  await three!.client.script(`${ORDERS}; INSERT INTO orders (item) VALUES ('oolong')`);
+  await three!.database.close();
+  replaceInFile(join(folder, "3/sqlite/state-1.db"), "oolong", "oolonG");
+  const damaged = start(3);
+  await damaged.database.ready();
+  await two!.database.close();
+  await damaged.client.execute("UPDATE orders SET item = nullif(item, 'oolong')");
+  await until(() =>
+    damaged.client.execute("UPDATE orders SET at = 1").then(
+      () => false,
+      ({ message }) => /no majority agrees/.test(message),
+    ),
+  );
+  assert.match(one!.faults.join(), /a transaction is skipped, because it fails \(NOT NULL/);
+  start(2);
+  await until(
+    () => damaged.database.status().counters.snapshotsInstalled === 1 && damaged.database.status().isServing,
+  );
+  for (const { client } of [one!, damaged]) assert.deepEqual(await client.rows(ITEMS), [["oolong"]]);
+});
+
+test("another SQLite is reported if it repeats commands unchecked, and not after an orderly stop", async (t) => {
+  const { folder, start } = await clusterOf(t);
+  const older = start(1, { driver: olderDriver });
+  await older.database.ready();
+  await older.client.script(`${ORDERS}; INSERT INTO orders (item) VALUES (zeroblob(1))`);
+  await older.database.close();
+  // As after a crash before anything but the log was saved.
+  const crashed = join(folder, "crashed");
+  cpSync(join(folder, "1"), crashed, {
+    recursive: true,
+    filter: (path) => !/(?:sqlite|digests)$/.test(path),
+  });
+  for (const [dataDir, expected] of [
+    [crashed, /had SQLite 3.0.0 .* repeats its last commands/],
+    [join(folder, "1"), /^$/],
+  ] as const) {
+    const { database, faults } = start(1, { dataDir });
+    await database.ready();
+    await database.close();
+    assert.match(faults.join(), expected);
+  }
+});
+
+test("a migration of Prisma gives the rows of its statements one by one, or is refused whole", async (t) => {
+  const { database, client } = (await clusterOf(t)).start(1);
+  const tables = `DROP TABLE IF EXISTS posts; DROP TABLE IF EXISTS users;
+    CREATE TABLE users (id INTEGER PRIMARY KEY, bio); INSERT INTO users VALUES (1, 'bees'), (2, NULL);
+    CREATE TABLE posts (author REFERENCES users ON DELETE CASCADE ON UPDATE CASCADE); INSERT INTO posts VALUES (1), (2)`;
+  const rebuild = `PRAGMA defer_foreign_keys=ON; PRAGMA foreign_keys=OFF; CREATE TABLE next (id INTEGER PRIMARY KEY, bio);
+    INSERT INTO next SELECT "id", "bio" FROM users; DROP TABLE users; ALTER TABLE next RENAME TO users; PRAGMA foreign_keys=ON`;
+  const all =
+    "SELECT json_group_array(json_array(id, bio, author)) AS rows FROM posts FULL JOIN users ON id = author";
+  const migrations = [
+    [rebuild, null],
+    [`UPDATE users SET bio = '' WHERE bio IS NULL; ${rebuild}; INSERT INTO posts VALUES (1)`, null],
+    [`DELETE FROM users WHERE id = 9; ${rebuild}`, null],
+    ["CREATE TABLE old (a); DELETE FROM users WHERE id = 2; DROP TABLE old", null],
+    ["BEGIN; PRAGMA foreign_keys=OFF; DELETE FROM users; COMMIT", null],
+    [`DELETE FROM users WHERE id = 2; ${rebuild}`, /split it/],
+    [`${rebuild}; REPLACE INTO users VALUES (1, 'new')`, /split it/],
+    [`${rebuild}; INSERT INTO posts VALUES (9)`, /split it/],
+    [`${rebuild}; DROP TABLE users`, /split it/],
+    [
+      "PRAGMA defer_foreign_keys=ON; INSERT INTO posts VALUES (9); PRAGMA defer_foreign_keys=OFF",
+      /FOREIGN KEY/,
+    ],
+    ["SAVEPOINT a; DELETE FROM users; ROLLBACK TO a; RELEASE a", /cannot roll back/],
+  ] as const;
+  for (const [i, [sql, refusal]] of migrations.entries()) {
+    await client.script(tables);
+    const applied = database.applyPrismaMigrations(prismaFolder({ [`${i}_change`]: sql }));
+    await (refusal === null ? applied : assert.rejects(applied, refusal, sql));
+    const alone = plainDatabase();
+    alone.exec(`${tables}; ${refusal === null ? sql : ""}`);
+    assert.deepEqual(await client.rows(all), [Object.values(alone.prepare(all).get()!)], sql);
+    alone.close();
+  }
+});
+
+test("Prisma's order, quotes and checksums are followed", async (t) => {
+  const { database, client, faults } = (await clusterOf(t)).start(1);
+  const first = "CREATE TABLE orders (item);\r\nCREATE VIRTUAL TABLE words USING fts5(a);\n";
+  const files = { "20260301_first": first, "20260301120000_second": 'INSERT INTO orders SELECT "tea"' };
+  const folder = prismaFolder(files);
+  assert.deepEqual(await database.applyPrismaMigrations(folder), Object.keys(files));
+  assert.deepEqual(await client.rows(ITEMS), [["tea"]]);
+  for (const text of [first, first.replace(/\r?\n/g, "\r\n"), "edited"]) {
+    const args = [createHash("sha256").update(text).digest("hex")];
+    await client.execute({ sql: "UPDATE _prisma_migrations SET checksum = ? WHERE rowid = 1", args });
+    await database.applyPrismaMigrations(folder);
+  }
+  await database.close();
+  assert.equal(faults.filter((text) => /was edited/.test(text)).length, 1);
 });

@@ -92,7 +92,7 @@ export function createDatabase(options: DatabaseOptions): ReplicatedDatabase {
     busyTimeoutMs: wholeNumber("busyTimeoutMs", busyTimeoutMs, MAX_TIMER_MS),
     idleTransactionMs: wholeNumber("idleTransactionMs", idleTransactionMs, MAX_TIMER_MS),
   };
-  const machine = databaseMachine(driver);
+  const machine = databaseMachine(driver, (fault): void => started.replica.report(fault));
   const started = startReplica(
     checkReplica({ waitsForLock: true, checksReplay: true }, { ...rest, machine }),
   );

@@ -27,7 +27,11 @@ export async function listen(sessions: Sessions, options: CheckedListenOptions):
       const connection = request.complete ? {} : { connection: "close" };
       response.writeHead(status, { "content-type": "application/json", ...connection }).end(body);
     };
-    answerTo(request, service, options).then(send, (error: unknown) => {
+    const gone = new AbortController();
+    response.on("close", () => {
+      if (!response.writableEnded) gone.abort();
+    });
+    answerTo(request, service, options, gone.signal).then(send, (error: unknown) => {
       if (request.complete)
         replica.report(`a request to the database has failed: ${messageOf(error)}`, error);
       send(refusal(500, "INTERNAL_ERROR", "the request has failed: see the log of the replica"));
@@ -75,6 +79,7 @@ async function answerTo(
   request: IncomingMessage,
   service: HranaService,
   { authToken, maxRequestBytes }: CheckedListenOptions,
+  gone: AbortSignal,
 ): Promise<HttpAnswer> {
   const { method = "", url = "", headers } = request;
   if (headers.upgrade?.toLowerCase() === "websocket")
@@ -103,7 +108,7 @@ async function answerTo(
       "SQLITE_TOOBIG",
       `a request may have ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
     );
-  return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString());
+  return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString(), gone);
 }
 
 /** Of equal length, whatever the text. */

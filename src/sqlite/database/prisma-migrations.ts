@@ -3,22 +3,21 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { shown } from "../../library/node/option-values.js";
-import { Connection } from "../connection.js";
-import { withStandardQuotes } from "../double-quotes.js";
 import type { SqliteDriver } from "../driver.js";
-import { type Migration, migrationOf } from "../migration.js";
+import type { WrittenMigration } from "../migration.js";
 import { migrationsIn } from "../migration-folder.js";
-import { keysIn } from "../sql-text.js";
-import { notingOf, PRISMA_TABLE, TOOLS, toolTableOf } from "../tool-tables.js";
+import { hashesOf, inPrismaOrder, notingOf, PRISMA_TABLE, TOOLS, toolTableOf } from "../tool-tables.js";
 import type { Result } from "./machine/results.js";
+import { callOf, scriptOf } from "./prisma-script.js";
 import type { Call } from "./sessions/call.js";
 import { Session } from "./sessions/session.js";
 import type { Sessions } from "./sessions/sessions.js";
-import { NO_ARGUMENTS } from "./statements/parameters.js";
 import { SqlError } from "./statements/sql-error.js";
-import { isRunnable, type Runnable, splitScript, statementOf } from "./statements/statement.js";
 
 const MOST_BYTES = 32 << 20;
+/** A virtual table makes its shadow tables itself. */
+const SCHEMA = `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*'
+  AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') ORDER BY type <> 'table', rowid`;
 
 /** Resolves with the names of those that it has run. */
 export async function applyPrismaMigrations(
@@ -26,16 +25,16 @@ export async function applyPrismaMigrations(
   folder: string | { readonly href: string },
   driver: SqliteDriver,
 ): Promise<string[]> {
-  const migrations = prismaMigrationsIn(pathOf(folder), driver);
+  const migrations = prismaMigrationsIn(pathOf(folder));
   return sessions.writers.exclusively(async () => {
     const checksums = await checksumsOfFinished(sessions);
     const applied: string[] = [];
     for (const migration of migrations) {
-      const { name, hash } = migration.label!;
+      const { name } = migration.label!;
       if (!checksums.has(name)) {
-        await apply(sessions, migration);
+        await apply(sessions, migration, driver);
         applied.push(name);
-      } else if (checksums.get(name) !== hash)
+      } else if (![migration.fileHash, ...hashesOf(migration)].includes(String(checksums.get(name))))
         sessions.access.replica.report(
           `the migration ${name} was edited after it had run, which has no effect: undo that, and add a new one`,
         );
@@ -52,24 +51,19 @@ function pathOf(folder: unknown): string {
   );
 }
 
-function prismaMigrationsIn(folder: string, driver: SqliteDriver): Migration[] {
+function prismaMigrationsIn(folder: string): WrittenMigration[] {
   const written = migrationsIn(folder);
   if (written[0]!.label!.tool !== TOOLS.prisma)
     throw new TypeError(`${folder} has the migrations of Drizzle: run its own migrator, in exclusively()`);
-  const db = new Connection(driver, ":memory:");
-  try {
-    return withStandardQuotes(written.map(migrationOf), db);
-  } finally {
-    db.close();
-  }
+  return inPrismaOrder(written);
 }
 
 /** By name. */
 async function checksumsOfFinished(sessions: Sessions): Promise<Map<unknown, unknown>> {
-  const rowsOf = async (sql: string) => (await runAll(new Session(sessions), [callOf(sql)]))[0]!.rows;
-  if ((await rowsOf(`SELECT 1 FROM sqlite_schema WHERE name = '${PRISMA_TABLE}'`)).length === 0)
+  if ((await rowsOf(sessions, `SELECT 1 FROM sqlite_schema WHERE name = '${PRISMA_TABLE}'`)).length === 0)
     return new Map();
   const rows = await rowsOf(
+    sessions,
     `SELECT migration_name, checksum, finished_at FROM ${PRISMA_TABLE} WHERE rolled_back_at IS NULL`,
   );
   const failed = rows.find(([, , finishedAt]) => finishedAt === null);
@@ -81,15 +75,18 @@ async function checksumsOfFinished(sessions: Sessions): Promise<Map<unknown, unk
   return new Map(rows.map(([name, checksum]) => [name, checksum]));
 }
 
-async function apply(sessions: Sessions, { text, label }: Migration): Promise<void> {
-  const session = new Session(sessions);
-  const { turnsOff, dropsTable } = keysIn(text);
+async function apply(
+  sessions: Sessions,
+  { sql: text, label }: WrittenMigration,
+  driver: SqliteDriver,
+): Promise<void> {
   try {
-    await session.execute({ kind: "foreignKeys", isOn: !turnsOff && !dropsTable }, NO_ARGUMENTS, 0);
-    const statements = splitScript(text).map(statementOf).filter(isRunnable);
+    const schema = (await rowsOf(sessions, SCHEMA)).map(([definition]) => String(definition));
+    const { hasForeignKeys, calls } = scriptOf(text, schema, driver);
+    const session = new Session(sessions, { hasForeignKeys, rowid: 0n });
     const { sql, values } = notingOf(label!, sessions.access.replica.wallNow());
     await runAll(session, [
-      ...statements.map((statement) => ({ statement, values: [] })),
+      ...calls,
       callOf(toolTableOf(TOOLS.prisma).definition),
       callOf(
         sql,
@@ -102,8 +99,8 @@ async function apply(sessions: Sessions, { text, label }: Migration): Promise<vo
   }
 }
 
-function callOf(sql: string, values: Call["values"] = []): Call {
-  return { statement: statementOf(sql) as Runnable, values };
+async function rowsOf(sessions: Sessions, sql: string): Promise<Result["rows"]> {
+  return (await runAll(new Session(sessions), [callOf(sql)]))[0]!.rows;
 }
 
 async function runAll(session: Session, calls: readonly Call[]): Promise<readonly Result[]> {

@@ -63,6 +63,11 @@ onCluster("no statement reaches a file, an extension, the connection or Synod's 
     "INSERT INTO sqlite_sequence (oid) VALUES (1)": /rowids of SQLite's own tables/,
     "CREATE VIEW tidy AS SELECT optimize(words) FROM words": /optimize\(\) cannot be a part/,
     "CREATE TABLE Pragma_Table_Info (a)": /would hide one of SQLite's functions/,
+    "SELECT last_insert_rowid()": /no insert of an earlier call/,
+    BEGIN: /would end with this call/,
+    "CREATE TABLE visits (at DEFAULT (datetime('now', 'localtime')))": /table visits would make writes fail/,
+    "CREATE TRIGGER counting AFTER INSERT ON users BEGIN SELECT total_changes(); END":
+      /trigger counting would/,
     "SELECT changes()": /only in a transaction/,
     "PRAGMA legacy_alter_table = ON": /only in a transaction/,
     "PRAGMA foreign_keys = OFF": /would end with this call/,
@@ -168,7 +173,9 @@ onCluster(
     await one.script(
       `DROP TRIGGER words_data; ${creating}; CREATE TABLE user_data (v); INSERT INTO words VALUES ('a')`,
     );
-    await one.script("BEGIN; SAVEPOINT a; INSERT INTO user_data VALUES (changes()); COMMIT");
+    await one.execute("CREATE VIEW changed AS SELECT changes()");
+    await one.execute("INSERT INTO words VALUES ('b')");
+    await one.script("BEGIN; SAVEPOINT a; INSERT INTO user_data SELECT * FROM changed; COMMIT");
     assert.deepEqual(await two.rows("SELECT v FROM user_data"), [[0n]]);
     assert.deepEqual(await two.rows("SELECT text FROM words('a')"), [["a"]]);
   },
@@ -259,7 +266,7 @@ onCluster(
 
 onCluster("a savepoint can begin a transaction, and a read-only one cannot write", async (one, two) => {
   await one.script("SAVEPOINT a; INSERT INTO users (name) VALUES ('bob'); RELEASE A");
-  await one.script("SAVEPOINT a; INSERT INTO users (name) VALUES ('eve')");
+  await assert.rejects(one.script("SAVEPOINT a; INSERT INTO users (name) VALUES ('eve')"), /left open/);
   const reader = await two.begin("BEGIN TRANSACTION READONLY");
   await assert.rejects(reader.execute(adding("eve")), { code: "SQLITE_READONLY" });
   assert.deepEqual((await reader.execute(NAMES)).rows, [["ada"], ["bob"]]);
@@ -279,6 +286,8 @@ onCluster(
         message: /after 5000 ms without a statement/,
       });
     assert.deepEqual((await stream.execute(NAMES)).rows, [["ada"], ["bob"]]);
+    await world.sleep(60_000);
+    await stream.execute("BEGIN");
     await world.sleep(60_000);
     await assert.rejects(stream.execute(NAMES), { code: "STREAM_EXPIRED" });
   },
@@ -377,6 +386,7 @@ onCluster(
       is_readonly: true,
     });
     assert.equal(autocommit.is_autocommit, true);
+    await stream.execute("BEGIN");
     const { baton } = stream;
     await assert.rejects(stream.pipeline({ type: "close_sql", sql_id: 7 }, { type: "describe", sql_id: 7 }), {
       code: "SQL_NOT_FOUND",
@@ -409,3 +419,28 @@ onCluster(
       assert.equal((await one.send("/v2/pipeline", bad)).status, 400, bad);
   },
 );
+
+onCluster("a statement can ask about those of its own call", async (one) => {
+  await one.batch([adding("bob"), "INSERT INTO posts VALUES (10 + changes(), last_insert_rowid())"]);
+  assert.deepEqual(await one.rows("SELECT author FROM posts WHERE id = 11"), [[2n]]);
+  assert.deepEqual(await one.rows("INSERT INTO users DEFAULT VALUES RETURNING last_insert_rowid()"), [[3n]]);
+});
+
+onCluster(
+  "an index that would make a default fail is refused, and its transaction goes on",
+  async (one, two) => {
+    const stream = await one.begin();
+    await stream.execute("CREATE TABLE visits (day DEFAULT (date('now')), zone DEFAULT ('UTC'))");
+    await assert.rejects(
+      stream.execute("CREATE INDEX daily ON visits (date(day))"),
+      /give it CURRENT_TIMESTAMP/,
+    );
+    await stream.execute("COMMIT");
+    assert.deepEqual(await two.rows("INSERT INTO visits DEFAULT VALUES RETURNING zone"), [["UTC"]]);
+  },
+);
+
+onCluster("writers outlast a replica that dies during exclusive work", async (_one, two, world) => {
+  await Promise.allSettled([world.exclusively(1, async () => world.crash(1))]);
+  await two.execute(adding("bob"));
+});

@@ -227,6 +227,8 @@ export class Clients {
 
   #note(attempt: Attempt, statement: Statement, outcome: Rows | Failure): void {
     if (outcome instanceof Failure) {
+      // It has not run, because no statement before it had anything to tell.
+      if (outcome.code === "SQLITE_AUTH" && isPremature(statement, attempt)) return;
       this.#checkCalm(outcome);
       const seen = OF_CLUSTER.includes(outcome.code) ? null : `failed: ${outcome.message}`;
       attempt.observed.push({ statement, seen });
@@ -266,6 +268,12 @@ export class Clients {
 }
 
 const LOG = plain("SELECT substr(name, 1, 9), id FROM log ORDER BY rowid DESC LIMIT 5", "all");
+
+function isPremature({ sql }: Statement, { observed }: Attempt): boolean {
+  const earlier = observed.map(({ statement }) => statement.sql);
+  if (sql.includes("last_insert_rowid()")) return !earlier.some((text) => text.startsWith("INSERT"));
+  return sql.includes("changes()") && !earlier.some(isOfRows);
+}
 
 function queryOf({ sql, values, isNamed }: Statement, { number }: Attempt): Query {
   const stored = values.map((value) => (typeof value === "boolean" ? BigInt(value) : value)) as StoredValue[];

@@ -11,6 +11,7 @@ import { Dice } from "../../server/world/dice.js";
 import { Schema } from "../schema.js";
 import { Clients, type Stage } from "./clients.js";
 import { History, plain } from "./history.js";
+import { stageMishaps } from "./mishaps.js";
 import type { Situation } from "./situations.js";
 
 const IDS = [1, 2, 3];
@@ -47,8 +48,9 @@ export class SessionsRun implements Stage {
         await this.#loseLeader();
         await this.#disturbed();
         await this.#readAll();
+        this.history.check();
+        await stageMishaps(this, !this.#hasOlder);
       });
-      this.history.check();
     } finally {
       this.history.close();
     }

@@ -14,6 +14,13 @@ export const SESSION_SITUATIONS = [
   "a migrator finds that another one has had its turn",
   "a write is refused for an older SQLite",
   "a replica with sessions installs a snapshot",
+  "a call counts on the one before it",
+  "a stream outlives its replica",
+  "clients give up in the queue",
+  "a migration blocks its replica",
+  "a replica lacks room for a migration",
+  "a violated key is dropped",
+  "a damaged replica proposes an entry",
 ] as const;
 
 export type Situation = (typeof SESSION_SITUATIONS)[number];

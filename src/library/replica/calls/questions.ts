@@ -37,6 +37,10 @@ export const Topic = {
   past: 18,
   /** To any member. What its SQLite makes of an entry: see `sqlite/database/sessions/mixed-versions.ts`. */
   trial: 19,
+  /** To any member. For whom to keep the write lock: see `sqlite/database/sessions/reservation.ts`. */
+  reservation: 30,
+  /** To any member. The free space on its disk: see `sqlite/database/sessions/room.ts`. */
+  room: 31,
   /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
   alarms: 64,
   /** The library uses this one too: see `backup-turns.ts`. */

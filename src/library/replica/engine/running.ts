@@ -457,6 +457,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
       saveMembers: opened.saveMembers,
       diskId: opened.identity.diskId,
       engine: opened.held.machine.engine,
+      hasUncheckedReplay:
+        opened.recovered.chosenUpTo > opened.replayCheck.checkedUpTo || opened.recovered.accepted.length > 0,
       isSaved: () => opened.executor.roster !== null,
       knowMembers: (members) => peers.knowMembers(members),
       onChanged: () => {

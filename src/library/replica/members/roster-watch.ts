@@ -38,6 +38,8 @@ export interface RosterWatchPorts {
   readonly events: Pick<EngineEvents, "onFault" | "onBroken">;
   readonly diskId: string;
   readonly engine: string | undefined;
+  /** Whether the start has found slots in the log whose results it cannot compare with those from before. */
+  readonly hasUncheckedReplay: boolean;
   readonly state: {
     readonly roster: Roster;
     readonly leader: ReplicaId;
@@ -70,6 +72,7 @@ export class RosterWatch {
   #isRefusalTold = false;
   /** The last difference between engines that was reported. */
   #engines = "";
+  #isNewEngineTold = false;
   /** Not null while this replica tells the leader its options. */
   #entering: unknown = null;
   /** Not null once this replica was removed. */
@@ -114,9 +117,24 @@ export class RosterWatch {
     this.#ports.saveMembers(known, isAnnounced ? options.given : undefined);
     this.#peers.know(roster);
     this.#compareEngines(roster);
+    this.#compareWithLastStart(own?.engine);
     if (!wasRemoved(roster, options.id)) return;
     this.#departing ??= clock.at(clock.now() + DEPART_MS, () =>
       events.onBroken(new MemberRemoved(options.id)),
+    );
+  }
+
+  /** If all replicas have changed together, no digest shows that a command has got another result. */
+  #compareWithLastStart(earlier: string | undefined): void {
+    const { engine, hasUncheckedReplay, options, events } = this.#ports;
+    if (!hasUncheckedReplay || this.#isNewEngineTold || !earlier || !engine || earlier === engine) return;
+    this.#isNewEngineTold = true;
+    events.onFault(
+      fault(
+        "ENGINES_DIFFER",
+        say`${replicaOf(options.id)} had ${earlier}, and repeats its last commands with ${engine}: they may give other results `,
+        "than before, so check what was written just before it stopped",
+      ),
     );
   }
 

@@ -200,6 +200,9 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   #follow(saved: SavedRoster | null): void {
     this.roster = saved;
     this.#options.machine.durable?.useProtocol?.(versionInForce(saved));
+    this.#options.machine.durable?.useEngines?.(
+      saved?.roster.members.flatMap(({ engine, goal }) => (goal !== "gone" && engine) || []) ?? [],
+    );
   }
 
   enqueue(entries: readonly ChosenEntry[]): void {

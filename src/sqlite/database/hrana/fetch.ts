@@ -1,6 +1,7 @@
 // The database as a function from `Request` to `Response`, for clients in this process.
 import type { DatabaseFetch } from "./fetch-type.js";
-import { firstErrorIn, type HranaService, type HttpAnswer } from "./service.js";
+import { errorIn } from "./responses.js";
+import type { HranaService, HttpAnswer } from "./service.js";
 
 /** Prisma tells these apart by SQLite's number, for which the protocol has no field. */
 const THROWN_FOR_PRISMA = ["SQLITE_CONSTRAINT", "SQLITE_BUSY"];
@@ -14,7 +15,7 @@ export function fetchOf(service: HranaService): DatabaseFetch {
 export function prismaFetchOf(service: HranaService): DatabaseFetch {
   return async (input, init) => {
     const answer = await answerTo(service, input, init);
-    const error = answer.pipeline && firstErrorIn(answer.pipeline);
+    const error = answer.pipeline?.results.map(errorIn).find(Boolean);
     if (error === undefined || !THROWN_FOR_PRISMA.includes(error.code)) return responseOf(answer);
     service.closeStream(answer.pipeline!.baton);
     throw error;
@@ -30,7 +31,14 @@ async function answerTo(
     typeof input === "string" || input instanceof URL || init !== undefined
       ? new Request(input, init)
       : input;
-  return service.answer(request.method, new URL(request.url).pathname, await request.text());
+  const answer = await service.answer(
+    request.method,
+    new URL(request.url).pathname,
+    await request.text(),
+    request.signal,
+  );
+  if (request.signal?.aborted) throw request.signal.reason;
+  return answer;
 }
 
 function responseOf({ status, body }: HttpAnswer): Response {

@@ -24,6 +24,12 @@ export interface PipelineResponse {
   readonly results: readonly (StreamResponse | SqlError)[];
 }
 
+/** The first one; undefined if it has none. */
+export function errorIn(result: StreamResponse | SqlError): SqlError | undefined {
+  if (result instanceof SqlError) return result;
+  return result.type === "batch" ? result.outcomes.find((one) => one instanceof SqlError) : undefined;
+}
+
 export function pipelineJson({ baton, results }: PipelineResponse): string {
   const resultJson = (result: StreamResponse | SqlError): string =>
     result instanceof SqlError

@@ -1,7 +1,7 @@
 // Hrana over HTTP with JSON, apart from how requests arrive: its routes, and the streams that batons stand for.
 import { Session } from "../sessions/session.js";
 import type { Sessions } from "../sessions/sessions.js";
-import { SqlError } from "../statements/sql-error.js";
+import { batonOf, stateIn } from "./baton.js";
 import { BadRequest, type Pipeline, readPipeline } from "./requests.js";
 import { cursorJson, type PipelineResponse, pipelineJson } from "./responses.js";
 import { Stream } from "./stream.js";
@@ -9,7 +9,7 @@ import { Stream } from "./stream.js";
 export interface ServiceLimits {
   /** Of the rows in one answer, roughly. */
   readonly maxAnswerBytes: number;
-  /** Streams that have a request running, or wait for their next one. */
+  /** Streams that have a request running, an open transaction or stored SQL. */
   readonly maxStreams: number;
 }
 
@@ -36,7 +36,7 @@ export function refusal(status: number, code: string, message: string): HttpAnsw
 export class HranaService {
   readonly #sessions: Sessions;
   readonly #limits: ServiceLimits;
-  /** By baton. A stream gets a new one with each answer, so its requests cannot overtake or repeat each other. */
+  /** By baton. Each answer has a new one, so the requests of a transaction cannot overtake or repeat each other. */
   readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: unknown }>();
   #running = 0;
   #isClosed = false;
@@ -52,7 +52,8 @@ export class HranaService {
     });
   }
 
-  async answer(method: string, path: string, body: string): Promise<HttpAnswer> {
+  /** `gone` says that the client no longer waits for the answer. */
+  async answer(method: string, path: string, body: string, gone?: AbortSignal): Promise<HttpAnswer> {
     if (method === "GET" && PROBES.includes(path)) return { status: 200, body: "" };
     if (method !== "POST" || !(PIPELINES.includes(path) || path === CURSOR))
       return refusal(
@@ -64,6 +65,7 @@ export class HranaService {
       return await this.#run(
         readPipeline(body, path === CURSOR),
         path === CURSOR ? cursorJson : pipelineJson,
+        gone,
       );
     } catch (error) {
       if (!(error instanceof BadRequest)) throw error;
@@ -85,36 +87,52 @@ export class HranaService {
   async #run(
     { baton, requests }: Pipeline,
     write: (response: PipelineResponse) => string,
+    gone: AbortSignal | undefined,
   ): Promise<HttpAnswer> {
     const { maxAnswerBytes, maxStreams } = this.#limits;
     if (this.#isClosed) return refusal(503, "CLOSED", "the database is closed");
-    if (baton === null && this.#running + this.#waiting.size >= maxStreams)
+    const kept = this.#take(baton);
+    if (kept === undefined && this.#running + this.#waiting.size >= maxStreams)
       return refusal(503, "SQLITE_BUSY", `${maxStreams} streams are open: close some, or raise maxStreams`);
-    const stream = baton === null ? new Stream(new Session(this.#sessions)) : this.#take(baton);
+    const stream = kept ?? this.#open(baton);
     if (stream === undefined)
       return refusal(
         400,
         "STREAM_EXPIRED",
         "the stream has expired, or is one of another replica: its transaction was not committed",
       );
+    const abandon = (): void => stream.abandon();
+    if (gone?.aborted) abandon();
+    gone?.addEventListener("abort", abandon);
     this.#running += 1;
     try {
       const results = await stream.answer(requests, maxAnswerBytes);
-      if (this.#isClosed) stream.close();
+      if (this.#isClosed || gone?.aborted) stream.close();
       const pipeline = { baton: stream.isClosed ? null : this.#keep(stream), results };
       return { status: 200, body: write(pipeline), pipeline };
     } catch (error) {
       stream.close();
       throw error;
     } finally {
+      gone?.removeEventListener("abort", abandon);
       this.#running -= 1;
     }
+  }
+
+  /** Undefined if the baton is that of a transaction. */
+  #open(baton: string | null): Stream | undefined {
+    const state = baton === null ? undefined : stateIn(baton);
+    return state === null
+      ? undefined
+      : new Stream(new Session(this.#sessions, state?.settings), state?.hasInserted);
   }
 
   #keep(stream: Stream): string {
     const { access, idleTransactionMs } = this.#sessions;
     const { clock, options } = access.replica;
-    const baton = options.randomHex(16);
+    const { idleState } = stream;
+    const baton = batonOf(options.randomHex(16), idleState);
+    if (idleState !== null && !stream.hasStoredSql) return baton;
     const timer = clock.at(clock.now() + idleTransactionMs + LINGER_MS, () => this.closeStream(baton));
     this.#waiting.set(baton, { stream, timer });
     return baton;
@@ -127,12 +145,4 @@ export class HranaService {
     this.#sessions.access.replica.clock.cancel(waiting.timer);
     return waiting.stream;
   }
-}
-
-/** The first error in an answer; undefined if it has none. */
-export function firstErrorIn({ results }: PipelineResponse): SqlError | undefined {
-  const all = results.flatMap<unknown>((result) =>
-    result instanceof SqlError || result.type !== "batch" ? result : result.outcomes,
-  );
-  return all.find((one) => one instanceof SqlError);
 }

@@ -3,15 +3,24 @@ import { NO_RESULT, type Outcome } from "../machine/results.js";
 import type { Call } from "../sessions/call.js";
 import type { Session } from "../sessions/session.js";
 import { NO_ARGUMENTS, valuesFor } from "../statements/parameters.js";
-import { refused, SqlError, tooBig } from "../statements/sql-error.js";
+import { SqlError, tooBig } from "../statements/sql-error.js";
 import { isRunnable, type Statement, splitScript, statementOf } from "../statements/statement.js";
+import type { IdleState } from "./baton.js";
+import { NO_PAST, type Past, pastAfter, pragmaWouldEnd, transactionWouldEnd } from "./carry-over.js";
 import type { BatchStep, Condition, SqlSource, Stmt, StreamRequest } from "./requests.js";
-import type { StreamResponse } from "./responses.js";
+import { errorIn, type StreamResponse } from "./responses.js";
 
 /** Of all stored texts. */
 const MOST_STORED_BYTES = 32 << 20;
 /** What a stored text takes besides. */
 const ENTRY_BYTES = 1024;
+const WITH_STATEMENTS = ["execute", "batch", "sequence"];
+
+interface WholeTransaction {
+  readonly calls: readonly Call[];
+  /** Of the stream after them. */
+  readonly past: Past;
+}
 
 export class Stream {
   readonly #session: Session;
@@ -19,10 +28,22 @@ export class Stream {
   #storedBytes = 0;
   /** How many bytes of rows the answer to the current pipeline may still get. */
   #leftBytes = 0;
+  #past: Past;
   isClosed = false;
 
-  constructor(session: Session) {
+  constructor(session: Session, hasInserted = false) {
     this.#session = session;
+    this.#past = { ...NO_PAST, hasInserted };
+  }
+
+  /** Null in a transaction. */
+  get idleState(): IdleState | null {
+    const { isAutocommit, settings } = this.#session;
+    return isAutocommit ? { settings, hasInserted: this.#past.hasInserted } : null;
+  }
+
+  get hasStoredSql(): boolean {
+    return this.#stored.size > 0;
   }
 
   /** The rows of all results may have about `mostBytes`. */
@@ -32,10 +53,12 @@ export class Stream {
   ): Promise<(StreamResponse | SqlError)[]> {
     this.#leftBytes = mostBytes;
     const results: (StreamResponse | SqlError)[] = [];
-    for (const [i, request] of requests.entries()) {
+    const wasAutocommit = this.#session.isAutocommit;
+    this.#past = { ...this.#past, awaitsWrite: false };
+    for (const request of requests) {
       try {
         if (this.isClosed) throw new SqlError("STREAM_CLOSED", "the stream is closed");
-        if (request.type === "execute" && requests[i + 1]?.type === "close") this.#checkLast(request.stmt);
+        if (request.type === "close" && wasAutocommit) this.#refuseUnfinished(results);
         results.push(await this.#answer(request));
       } catch (error) {
         if (!(error instanceof SqlError)) throw error;
@@ -50,13 +73,17 @@ export class Stream {
     this.#session.close();
   }
 
-  /** On a local file the pragma would hold for the next call, which may count on it to keep rows. */
-  #checkLast(stmt: Stmt): void {
-    const statement = this.#statementOf(stmt.sql);
-    if (statement.kind !== "foreignKeys" || statement.isOn !== false) return;
-    throw refused(
-      "PRAGMA foreign_keys = OFF would end with this call: pass the statements that need it to client.migrate(), or send them with it to executeMultiple()",
-    );
+  /** Its client has gone during a request. Call `close` when that has ended. */
+  abandon(): void {
+    this.#session.abandon();
+  }
+
+  /** Fails a call that has begun something for the next one. Clients ignore the result of `close` itself. */
+  #refuseUnfinished(results: (StreamResponse | SqlError)[]): void {
+    const { isAutocommit } = this.#session;
+    if ((isAutocommit && !this.#past.awaitsWrite) || results.some(errorIn)) return;
+    const last = results.findLastIndex((result) => "type" in result && WITH_STATEMENTS.includes(result.type));
+    results[last] = isAutocommit ? pragmaWouldEnd() : transactionWouldEnd();
   }
 
   async #answer(request: StreamRequest): Promise<StreamResponse> {
@@ -121,6 +148,9 @@ export class Stream {
   async #execute(stmt: Stmt): Promise<Outcome> {
     const statement = orError(() => this.#statementOf(stmt.sql));
     if (statement instanceof SqlError) return statement;
+    const past = orError(() => pastAfter(this.#past, statement, this.#session.isAutocommit));
+    if (past instanceof SqlError) return past;
+    this.#past = past;
     return this.#counted(await this.#session.execute(statement, stmt, this.#leftBytes), stmt);
   }
 
@@ -139,11 +169,11 @@ export class Stream {
         outcomes.push(null);
         continue;
       }
-      const calls = this.#session.isAutocommit ? orError(() => this.#wholeTransaction(steps, first)) : null;
+      const whole = this.#session.isAutocommit ? orError(() => this.#wholeTransaction(steps, first)) : null;
       // A step that has an error by itself gets it when its turn comes.
-      if (calls === null || calls instanceof SqlError) outcomes.push(await this.#execute(stmt));
+      if (whole === null || whole instanceof SqlError) outcomes.push(await this.#execute(stmt));
       else
-        for (const outcome of await this.#executeWhole(calls, steps.slice(first + 1))) outcomes.push(outcome);
+        for (const outcome of await this.#executeWhole(whole, steps.slice(first + 1))) outcomes.push(outcome);
     }
     return outcomes;
   }
@@ -169,26 +199,32 @@ export class Stream {
    * Clients write a transaction as `BEGIN`, its statements and `COMMIT`, each if the step before has succeeded, and
    * `ROLLBACK` if the commit has not. Returns those statements if such steps begin at `first`.
    */
-  #wholeTransaction(steps: readonly BatchStep[], first: number): Call[] | null {
+  #wholeTransaction(steps: readonly BatchStep[], first: number): WholeTransaction | null {
     const begin = this.#statementOf(steps[first]!.stmt.sql);
     if (begin.kind !== "begin") return null;
     const calls: Call[] = [];
+    let past = pastAfter(this.#past, begin, true);
     for (let at = first + 1; isAfterSuccessOf(steps[at]?.condition, at - 1); at += 1) {
       const { stmt } = steps[at]!;
       const statement = this.#statementOf(stmt.sql);
       if (statement.kind === "commit") {
         const last = steps[at + 1];
         const isOtherwise = last?.condition?.type === "not" && isAfterSuccessOf(last.condition.condition, at);
-        return isOtherwise && this.#statementOf(last!.stmt.sql).kind === "rollback" ? calls : null;
+        return isOtherwise && this.#statementOf(last!.stmt.sql).kind === "rollback" ? { calls, past } : null;
       }
       if (!isRunnable(statement) || (begin.isReadOnly && statement.kind !== "read")) return null;
+      past = pastAfter(past, statement, false);
       calls.push({ statement, values: valuesFor(statement, stmt) });
     }
     return null;
   }
 
   /** The outcomes of all its steps, from `BEGIN` to `ROLLBACK`. `steps` begin with those of the calls. */
-  async #executeWhole(calls: readonly Call[], steps: readonly BatchStep[]): Promise<(Outcome | null)[]> {
+  async #executeWhole(
+    { calls, past }: WholeTransaction,
+    steps: readonly BatchStep[],
+  ): Promise<(Outcome | null)[]> {
+    this.#past = past;
     const found = await this.#session.executeAll(calls, this.#leftBytes);
     const ran =
       found instanceof SqlError

@@ -3,7 +3,8 @@
 // connection rolls it back first.
 import { assert } from "../../../base/assert.js";
 import { Random, type RandomHex } from "../../../base/random.js";
-import { MachineMismatch, StateCorrupt } from "../../../library/machine/machine.js";
+import { StateCorrupt } from "../../../library/machine/machine.js";
+import { flawsOfSchema, mayBringFlaw } from "../../schema-flaws.js";
 import { type Held, StateFile, type StateFileOptions } from "../../state-file.js";
 import { errorOfDriver, foreignKeyFailed, refused, SqlError } from "../statements/sql-error.js";
 import type { Runnable } from "../statements/statement.js";
@@ -29,6 +30,15 @@ interface Trial {
   readonly mark: Mark;
   /** Of the committed state. */
   readonly digest: number;
+  /** The size of the committed state, if foreign keys are off. */
+  readonly copiedBytes: number | null;
+}
+
+export interface TrialEffect {
+  /** With the rows of the trial. */
+  readonly digest: number;
+  /** About how much disk space a replica cannot do without when it applies the entry. */
+  readonly roomBytes: number;
 }
 
 /** How a step runs. */
@@ -37,9 +47,11 @@ export interface RunOptions {
   readonly mostBytes: number;
   /** For a step without a seed. */
   readonly randomHex: RandomHex;
+  /** It is a part of an entry, so it is too late for new reasons to refuse it. */
+  readonly isLogged?: boolean;
 }
 
-const REPLAY: RunOptions = { mostBytes: 0, randomHex: NO_CHANCE };
+const REPLAY: RunOptions = { mostBytes: 0, randomHex: NO_CHANCE, isLogged: true };
 
 export class DatabaseState {
   readonly file: StateFile;
@@ -88,24 +100,45 @@ export class DatabaseState {
     return this.#trial?.digest ?? this.file.rows.digest(NOTHING);
   }
 
-  /** Returns false if the entry is skipped, because another one has come between its trial and now. */
-  apply(entry: Entry): boolean {
+  /**
+   * Returns false if the entry is skipped, because another one has come between its trial and now. If it does not go as
+   * its trial did, it has no effect either, and the result has words for the difference.
+   */
+  apply(entry: Entry): boolean | string {
     if (entry.base !== this.commits) return false;
     const { file } = this;
     this.endTrial();
-    if (!entry.hasForeignKeys) file.own(() => file.turnKeysOff());
-    for (const transaction of entry.transactions) {
+    const turnsKeysOff = !entry.hasForeignKeys && (file.keys.areUsed || mentionsKeys(entry));
+    if (turnsKeysOff) file.own(() => file.turnKeysOff());
+    const before = { ...file.rows.state };
+    const mark = this.#mark("_synod_entry");
+    const difference = this.#applyAll(entry.transactions);
+    if (difference === null) file.run(`RELEASE ${mark.savepoint}`);
+    else {
+      this.#undo(mark);
+      file.rows.state = before;
+    }
+    if (turnsKeysOff) file.turnKeysOn();
+    return difference ?? true;
+  }
+
+  #applyAll(transactions: readonly LoggedTransaction[]): string | null {
+    const { file } = this;
+    for (const transaction of transactions) {
       const difference = this.#replay(transaction);
-      if (difference !== null) {
-        throw new MachineMismatch(
-          `a committed transaction ${difference} with ${file.connection.engine}: use the same Node.js or driver as the other replicas`,
-        );
+      if (difference !== null) return difference;
+      if (this.#hasChangedSchema) {
+        file.rows.readFromStart();
+        // Synod 0.5.0 has committed transactions that violate a deferred key, and then drop it.
+        file.own(() => file.keys.forgetViolations());
       }
-      if (this.#schemaChanges > this.#transaction.schemaChangesBefore) file.rows.readFromStart();
       file.own(() => file.rows.counted(true));
     }
-    if (!entry.hasForeignKeys) file.turnKeysOn();
-    return true;
+    return null;
+  }
+
+  get #hasChangedSchema(): boolean {
+    return this.#schemaChanges > this.#transaction.schemaChangesBefore;
   }
 
   /** Runs an entry on trial. Returns the digest after it, or words for how it has differed from its first trial. */
@@ -116,7 +149,7 @@ export class DatabaseState {
         const difference = this.#replay(transaction);
         if (difference !== null) return difference;
       }
-      return this.trialDigest;
+      return this.trialEffect.digest;
     } finally {
       this.endTrial();
     }
@@ -132,7 +165,7 @@ export class DatabaseState {
       const fails = outcome instanceof SqlError;
       if (fails !== step.fails) return fails ? `fails (${outcome.message})` : "lacks an error";
     }
-    const error = this.checkCommit();
+    const error = this.#checkCommit(false);
     if (error !== null) return `fails (${error.message})`;
     if (hasSavepoints) this.file.run("RELEASE _synod_transaction");
     this.#endSettings();
@@ -143,16 +176,29 @@ export class DatabaseState {
     return this.#trial?.owner ?? null;
   }
 
-  /** The digest with the rows of the trial. */
-  get trialDigest(): number {
-    return this.file.rows.digest(NOTHING);
+  get trialEffect(): TrialEffect {
+    const { file } = this;
+    const digest = file.rows.digest(NOTHING);
+    const trial = this.#trial;
+    if (trial === null || trial.copiedBytes === null) return { digest, roomBytes: 0 };
+    const { copiedBytes, mark } = trial;
+    const changedBytes = Math.min(file.rows.writtenBytes - mark.writtenBytes, copiedBytes);
+    // New pages are in the write-ahead log and in the file.
+    return { digest, roomBytes: copiedBytes + changedBytes + 2 * (file.bytes - copiedBytes) };
   }
 
   /** Ends another trial first. Without foreign keys, this may have to copy the file, and then throws `ENOSPC`. */
   beginTrial(owner: object, hasForeignKeys: boolean): void {
     this.endTrial();
     if (!hasForeignKeys) this.file.turnKeysOff();
-    this.#trial = { owner, hasForeignKeys, digest: this.digest(), mark: this.#mark("_synod_trial") };
+    const copiedBytes = hasForeignKeys ? null : this.file.bytes;
+    this.#trial = {
+      owner,
+      hasForeignKeys,
+      copiedBytes,
+      digest: this.digest(),
+      mark: this.#mark("_synod_trial"),
+    };
   }
 
   endTrial(): void {
@@ -211,7 +257,7 @@ export class DatabaseState {
   }
 
   /** Outside a trial, only the log may write. */
-  run(step: Step, { mostBytes, randomHex }: RunOptions): Outcome {
+  run(step: Step, { mostBytes, randomHex, isLogged = false }: RunOptions): Outcome {
     const { file } = this;
     const { kind, now } = step;
     const { sum } = file.rows.state;
@@ -224,7 +270,7 @@ export class DatabaseState {
     file.time.begin({ now, isReplicated: kind !== "read", generator });
     try {
       const result = file.refusing(() =>
-        kind === "schema" ? this.#changeSchema(step) : this.#execute(step, mostBytes),
+        kind === "schema" ? this.#changeSchema(step, isLogged) : this.#execute(step, mostBytes),
       );
       this.#transaction.rowid = result.rowid ?? this.#transaction.rowid;
       return result;
@@ -248,14 +294,13 @@ export class DatabaseState {
       // SQLite changes a setting while it compiles the pragma, even if a syntax error follows.
       this.hasRun = true;
     }
-    if (step.kind === "rollbackTo" && this.#schemaChanges > this.#transaction.schemaChangesBefore)
-      this.#isSchemaStale = true;
+    if (step.kind === "rollbackTo" && this.#hasChangedSchema) this.#isSchemaStale = true;
     return resultOf(this.file.connection, step, mostBytes, () => {
       this.hasRun = true;
     });
   }
 
-  #changeSchema(step: Step): Result {
+  #changeSchema(step: Step, isLogged: boolean): Result {
     const { file } = this;
     // The order of the rows that it stores may depend on the statistics.
     if (this.#isSchemaStale && /select/i.test(step.sql)) this.#learnSchema();
@@ -264,8 +309,10 @@ export class DatabaseState {
     file.own(() => file.rows.unwatch());
     file.run("SAVEPOINT _synod_schema");
     try {
+      const flaws = isLogged || !mayBringFlaw(step.sql) ? null : flawsOfSchema(file.connection);
       const result = this.#execute(step, Number.POSITIVE_INFINITY);
       checkSchema(file, step.sql);
+      if (flaws !== null) this.#refuseNewFlaw(flaws);
       return result;
     } catch (error) {
       file.run("ROLLBACK TO _synod_schema");
@@ -275,15 +322,27 @@ export class DatabaseState {
     }
   }
 
+  #refuseNewFlaw(before: readonly string[]): void {
+    const flaws = flawsOfSchema(this.file.connection);
+    // One that is only renamed is not new.
+    if (flaws.length <= before.length) return;
+    this.hasRun = false;
+    throw refused(`the ${flaws.find((flaw) => !before.includes(flaw)) ?? flaws[0]}`);
+  }
+
   /** The error that SQLite's own commit would have. It changes `last_insert_rowid()`, so call it last. */
   checkCommit(): SqlError | null {
+    return this.#checkCommit(this.#hasChangedSchema);
+  }
+
+  #checkCommit(mayHaveDroppedKey: boolean): SqlError | null {
     const { file } = this;
     const error = this.#withSchema(() => {
       // Full-text indexes write what they have only in memory. That can fail, and would show in the next `changes()`.
       if (this.#shadows.size > 0) file.connection.exec("SAVEPOINT flush; RELEASE flush");
     });
     if (error instanceof SqlError) return error;
-    const mayBeViolated = file.keys.areDeferred || this.#transaction.hasSettings;
+    const mayBeViolated = mayHaveDroppedKey || file.keys.areDeferred || this.#transaction.hasSettings;
     return mayBeViolated && file.own(() => file.keys.isOneViolated()) ? foreignKeyFailed() : null;
   }
 
@@ -335,4 +394,9 @@ export class DatabaseState {
   close(): void {
     this.file.close();
   }
+}
+
+/** Unless it does, or the schema has foreign keys, it makes no difference whether they are on. */
+function mentionsKeys({ transactions }: Entry): boolean {
+  return transactions.some(({ steps }) => steps.some(({ sql }) => /references|foreign_keys/i.test(sql)));
 }

@@ -1,16 +1,17 @@
 // The state machine of `createDatabase`. Its commands are encoded entries, and it has no queries: sessions use its
 // state directly.
-import type { Stamp, StateMachine } from "../../../library/machine/machine.js";
+import { MachineMismatch, type Stamp, type StateMachine } from "../../../library/machine/machine.js";
 import { adoptFile, checkIntegrity, checkStatements } from "../../adopt-file.js";
 import type { Sqlite } from "../../connection.js";
 import { checkQuotes } from "../../double-quotes.js";
 import type { SqliteDriver } from "../../driver.js";
 import { DurableDatabase } from "../../durable-database.js";
 import { dropHeldTable } from "../../held-table.js";
+import { checkUsable } from "../../schema-flaws.js";
 import { statementOf } from "../statements/statement.js";
 import { DatabaseState } from "./database-state.js";
 import { decodeEntry, mayGrow } from "./entry.js";
-import { checkShadowsUnused } from "./schema-checks.js";
+import { checkSchema, checkShadowsUnused } from "./schema-checks.js";
 
 const NOTHING = new Uint8Array(0);
 
@@ -19,10 +20,28 @@ export interface DatabaseMachine extends StateMachine<Uint8Array, boolean, never
   readonly durable: DurableDatabase<DatabaseState>;
 }
 
-export function databaseMachine(driver: SqliteDriver): DatabaseMachine {
+export function databaseMachine(
+  driver: SqliteDriver,
+  report: (fault: string) => void = () => {},
+): DatabaseMachine {
   // A function or an extension would be a part of the program that all replicas must agree on.
   const sqlite: Sqlite = { driver, extensions: [], functions: new Map() };
-  const execute = (entry: Uint8Array): boolean => durable.state.apply(decodeEntry(entry));
+  const execute = (entry: Uint8Array): boolean => {
+    const outcome = durable.state.apply(decodeEntry(entry));
+    if (typeof outcome === "boolean") return outcome;
+    const { engine } = durable.state.file.connection;
+    const isAlone = durable.engines.length === 1;
+    if (isAlone || durable.engines.some((other) => other !== engine)) {
+      throw new MachineMismatch(
+        `a committed transaction ${outcome} with ${engine}: use the same Node.js or driver as the other replicas`,
+      );
+    }
+    // Either file may be the damaged one. All healthy replicas do the same here, and their digests outvote it.
+    report(
+      `a transaction is skipped, because it ${outcome} here, unlike on the replica that has tried it: one of the two has a damaged database, and will copy the majority's`,
+    );
+    return false;
+  };
   const durable: DurableDatabase<DatabaseState> = new DurableDatabase({
     name: "createDatabase",
     open: (options) => new DatabaseState({ ...options, sqlite }),
@@ -67,10 +86,12 @@ async function importAsItIs(
     dropHeldTable(db);
     checkStatements(db, statementOf);
     checkQuotes(db);
+    checkUsable(db);
     checkIntegrity(db);
   });
   const state = new DatabaseState({ sqlite, path, mustSync });
   try {
+    checkSchema(state.file, "");
     checkShadowsUnused(state.file);
     state.commit({ slot: 1, meta: NOTHING, progress: NOTHING }, () => {});
   } finally {

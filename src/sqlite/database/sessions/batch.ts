@@ -54,6 +54,8 @@ function runCalls(
   for (const call of calls) {
     const { outcome, step, isLogged } = runFirst(access, state, call, leftBytes);
     if (outcome instanceof SqlError) return [...outcomes, outcome];
+    const objection = call.check?.(outcome) ?? null;
+    if (objection !== null) return [...outcomes, objection];
     leftBytes -= outcome.bytes;
     if (leftBytes < 0) return [...outcomes, answerTooBig()];
     outcomes.push(outcome);

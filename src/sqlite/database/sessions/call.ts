@@ -2,7 +2,7 @@
 import type { StoredValue } from "../../connection.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Step } from "../machine/entry.js";
-import { bytesOf, type Outcome } from "../machine/results.js";
+import { bytesOf, type Outcome, type Result } from "../machine/results.js";
 import { SqlError } from "../statements/sql-error.js";
 import type { Runnable } from "../statements/statement.js";
 import type { Access } from "./access.js";
@@ -10,6 +10,8 @@ import type { Access } from "./access.js";
 export interface Call {
   readonly statement: Runnable;
   readonly values: readonly StoredValue[];
+  /** In a batch: an error from this function fails the call, and so undoes the batch. */
+  readonly check?: (result: Result) => SqlError | null;
 }
 
 /** What a session brings to each of its transactions. */
@@ -17,6 +19,11 @@ export interface Settings {
   readonly hasForeignKeys: boolean;
   /** Its `last_insert_rowid()`. */
   readonly rowid: bigint;
+}
+
+/** Whoever waits for a write. */
+export interface Client {
+  readonly isGone: boolean;
 }
 
 export interface FirstRun {

@@ -2,10 +2,12 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
+import type { TrialEffect } from "../machine/database-state.js";
 import { type Entry, encodeEntry } from "../machine/entry.js";
 import { busy, type SqlError } from "../statements/sql-error.js";
 import type { Access } from "./access.js";
 import { membersWithOtherSqlite, tryOnOtherVersions } from "./mixed-versions.js";
+import { checkRoom } from "./room.js";
 import { WriteLock } from "./write-lock.js";
 
 /** Of one exclusive work. */
@@ -38,7 +40,7 @@ export class Committer {
   constructor(access: Access, timeoutMs: number) {
     this.#access = access;
     this.#timeoutMs = timeoutMs;
-    this.lock = new WriteLock(access.replica);
+    this.lock = new WriteLock(access.replica, timeoutMs);
   }
 
   /** Until when a write that arrives now may wait. */
@@ -65,6 +67,7 @@ export class Committer {
     const { grants } = lock;
     if (this.#caughtUpGrant !== grants) await this.#refreshing(this.#access.catchUp());
     this.#caughtUpGrant = grants;
+    if (this.#exclusion !== null) await lock.reserve();
     return true;
   }
 
@@ -87,10 +90,16 @@ export class Committer {
     return result;
   }
 
-  /** Resolves with false if the entry was skipped. `digest` is that of its trial, which has taken `costMs`. */
-  async propose(entry: Entry, digest: number, costMs: number): Promise<boolean> {
+  /** Resolves with false if the entry was skipped. Its trial has taken `costMs`. */
+  async propose(entry: Entry, { digest, roomBytes }: TrialEffect, costMs: number): Promise<boolean> {
     const exclusion = this.#exclusion;
     if (exclusion !== null && entry.base !== exclusion.expected) throw overtaken();
+    // The others may skip what this replica applies, and their state may be the one that is kept.
+    if (this.#access.replica.areStatesDivided)
+      throw busy(
+        "the replicas have different rows, and no majority agrees: start those that are down, or call keepState",
+      );
+    if (roomBytes > 0) await checkRoom(this.#access.replica, roomBytes);
     const bytes = encodeEntry(entry);
     if (membersWithOtherSqlite(this.#access).length > 0)
       await tryOnOtherVersions(this.#access, bytes, digest);
@@ -140,6 +149,7 @@ export class Committer {
     try {
       exclusion.expected = this.#access.commits;
       this.#exclusion = exclusion;
+      await this.lock.reserve();
     } finally {
       endTurn();
     }

@@ -5,6 +5,7 @@ import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
 import type { DatabaseReplica } from "./access.js";
+import { Reservation } from "./reservation.js";
 
 /** `keepWanted` is `keep` from a holder that already knows that others wait. */
 export const Wish = { acquire: 0, keep: 1, keepWanted: 2, release: 3 } as const;
@@ -46,10 +47,12 @@ export class LockKeeper {
   #holder: Asker | null = null;
   /** By replica, in the order of their first requests. */
   readonly #waiting = new Map<number, Asker>();
+  readonly #reservation: Reservation;
   #timer: unknown;
 
   constructor(replica: DatabaseReplica) {
     this.#replica = replica;
+    this.#reservation = new Reservation(replica, () => this.#review());
     replica.waiters.observe(() => this.#followTerm());
     replica.answerQuestions(async (question) => Uint8Array.of(await this.#answer(question)), Topic.writeLock);
   }
@@ -109,7 +112,8 @@ export class LockKeeper {
     const now = clock.now();
     if (this.#holder !== null && now >= dueTimeOf(this.#holder) && this.#holder.tell === null)
       this.#holder = null;
-    const [next] = this.#waiting.values();
+    const { owner } = this.#reservation;
+    const next = owner === 0 ? this.#waiting.values().next().value : this.#waiting.get(owner);
     if (this.#holder === null && next !== undefined && now >= this.#graceUntil) {
       this.#waiting.delete(next.from);
       this.#holder = { ...next, askedAt: now };
@@ -121,7 +125,7 @@ export class LockKeeper {
       if (hasNews || now >= dueTimeOf(holder)) answer(holder, isWanted ? Answer.wanted : Answer.held);
     }
     clock.cancel(this.#timer);
-    if (holder !== null || isWanted)
+    if (holder !== null || next !== undefined)
       this.#timer = clock.at(holder === null ? this.#graceUntil : dueTimeOf(holder), () => this.#review());
   }
 }

@@ -4,7 +4,7 @@
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Outcome } from "../machine/results.js";
 import { busy, SqlError } from "../statements/sql-error.js";
-import type { Call, Settings } from "./call.js";
+import type { Call, Client, Settings } from "./call.js";
 import { type Sessions, sqlErrorOf } from "./sessions.js";
 import { Transaction } from "./transaction.js";
 
@@ -26,8 +26,13 @@ export class OpenTransaction {
   }
 
   /** Even a deferred transaction takes the lock now: if it waited until its first write, its reads could be stale. */
-  static async begin(sessions: Sessions, settings: Settings, isReadOnly: boolean): Promise<OpenTransaction> {
-    if (!isReadOnly) return new OpenTransaction(sessions, settings, await sessions.writers.turn());
+  static async begin(
+    sessions: Sessions,
+    settings: Settings,
+    isReadOnly: boolean,
+    client: Client,
+  ): Promise<OpenTransaction> {
+    if (!isReadOnly) return new OpenTransaction(sessions, settings, await sessions.writers.turn(client));
     await sessions.access.catchUp();
     return new OpenTransaction(sessions, { ...settings, hasForeignKeys: true }, null);
   }
@@ -35,7 +40,10 @@ export class OpenTransaction {
   async execute(call: Call, mostBytes: number): Promise<Outcome> {
     if (this.#failure === null && this.#endTurn === null && call.statement.kind !== "read")
       return new SqlError("SQLITE_READONLY", "attempt to write in a read-only transaction");
-    return this.#step(() => this.#transaction.execute(call, mostBytes));
+    return this.#step(async () => {
+      if (call.statement.kind === "schema") await this.#sessions.writers.reserveLock();
+      return this.#transaction.execute(call, mostBytes);
+    });
   }
 
   look<T>(look: (state: DatabaseState) => T): Promise<T> {

@@ -2,7 +2,7 @@
 import type { DatabaseState } from "../machine/database-state.js";
 import { type Column, NO_RESULT, type Outcome, type Result } from "../machine/results.js";
 import { type Arguments, valuesFor } from "../statements/parameters.js";
-import { refused, SqlError } from "../statements/sql-error.js";
+import { clientHasGone, refused, SqlError } from "../statements/sql-error.js";
 import { isRunnable, type Runnable, type Statement } from "../statements/statement.js";
 import { type Outcomes, readBatch } from "./batch.js";
 import type { Call, Settings } from "./call.js";
@@ -11,13 +11,19 @@ import { type Sessions, sqlErrorOf } from "./sessions.js";
 
 export class Session {
   readonly #sessions: Sessions;
-  #settings: Settings = { hasForeignKeys: true, rowid: 0n };
+  #settings: Settings;
   #open: OpenTransaction | null = null;
   /** Then releasing its first savepoint commits the transaction. */
   #beganWithSavepoint = false;
+  isGone = false;
 
-  constructor(sessions: Sessions) {
+  constructor(sessions: Sessions, settings: Settings = { hasForeignKeys: true, rowid: 0n }) {
+    this.#settings = settings;
     this.#sessions = sessions;
+  }
+
+  get settings(): Settings {
+    return this.#settings;
   }
 
   get isAutocommit(): boolean {
@@ -26,6 +32,7 @@ export class Session {
 
   /** `mostBytes` limits its rows. */
   async execute(statement: Statement, given: Arguments, mostBytes: number): Promise<Outcome> {
+    if (this.isGone) return clientHasGone();
     try {
       if (isRunnable(statement))
         return await this.#run({ statement, values: valuesFor(statement, given) }, mostBytes);
@@ -37,6 +44,7 @@ export class Session {
 
   /** Outside a transaction: runs the calls as one. An error instead of outcomes is about all of them. */
   async executeAll(calls: readonly Call[], mostBytes: number): Promise<Outcomes | SqlError> {
+    if (this.isGone) return clientHasGone();
     const { access, writers } = this.#sessions;
     const batch = { ...this.#settings, calls, mostBytes };
     try {
@@ -44,7 +52,7 @@ export class Session {
         await access.catchUp();
         return await access.use(null, (state) => readBatch(access, state, batch));
       }
-      const outcomes = await writers.write(batch);
+      const outcomes = await writers.write(batch, this);
       for (const outcome of outcomes) this.#noteRowid(outcome);
       return outcomes;
     } catch (error) {
@@ -68,6 +76,12 @@ export class Session {
     } catch (error) {
       return sqlErrorOf(error);
     }
+  }
+
+  /** It leaves the queue of writers, and begins no further statement. */
+  abandon(): void {
+    this.isGone = true;
+    this.#sessions.writers.dropGone();
   }
 
   /** Rolls back an open transaction. */
@@ -114,7 +128,7 @@ export class Session {
   }
 
   async #begin(isReadOnly: boolean, withSavepoint: boolean): Promise<OpenTransaction> {
-    this.#open = await OpenTransaction.begin(this.#sessions, this.#settings, isReadOnly);
+    this.#open = await OpenTransaction.begin(this.#sessions, this.#settings, isReadOnly, this);
     this.#beganWithSavepoint = withSavepoint;
     return this.#open;
   }

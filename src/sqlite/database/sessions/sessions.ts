@@ -13,6 +13,7 @@ import { busy, SqlError, tooBig } from "../statements/sql-error.js";
 import { Access, type DatabaseReplica } from "./access.js";
 import { LockKeeper } from "./lock-keeper.js";
 import { answerTrials } from "./mixed-versions.js";
+import { answerAboutRoom } from "./room.js";
 import { Writers } from "./writers.js";
 
 export interface Timeouts {
@@ -32,6 +33,7 @@ export function sessionsOf(replica: DatabaseReplica, timeouts: Timeouts): Sessio
   const access = new Access(replica);
   new LockKeeper(replica);
   answerTrials(access);
+  answerAboutRoom(replica);
   return { ...timeouts, access, writers: new Writers(access, timeouts.busyTimeoutMs) };
 }
 

@@ -1,6 +1,6 @@
 // A transaction that spans calls. It is the list of its statements, with what the client has seen of each, and only
 // now and then a trial on the connection. Rule: it goes on from another state only if every result is the same there.
-import type { DatabaseState } from "../machine/database-state.js";
+import type { DatabaseState, TrialEffect } from "../machine/database-state.js";
 import type { Entry, Step } from "../machine/entry.js";
 import { answerTooBig, fingerprintOf, type Outcome } from "../machine/results.js";
 import { busy, SqlError, tooBig } from "../statements/sql-error.js";
@@ -83,16 +83,16 @@ export class Transaction {
     });
   }
 
-  /** Its entry for the present state, with the digest after it; or the error of a deferred foreign key. */
-  prepare(): Promise<{ readonly entry: Entry; readonly digest: number } | SqlError> {
+  /** Its entry for the present state, with its effect; or the error of a deferred foreign key. */
+  prepare(): Promise<{ readonly entry: Entry; readonly effect: TrialEffect } | SqlError> {
     return this.look((state) => {
       const error = state.checkCommit();
-      const digest = state.trialDigest;
+      const effect = state.trialEffect;
       this.leave();
       if (error !== null) return error;
       const { hasForeignKeys, rowid } = this.#settings;
       const transactions = [{ rowid, steps: this.#logged.map(({ step }) => step) }];
-      return { entry: { base: state.commits, hasForeignKeys, grows: this.#grows, transactions }, digest };
+      return { entry: { base: state.commits, hasForeignKeys, grows: this.#grows, transactions }, effect };
     });
   }
 

@@ -1,9 +1,12 @@
 // A replica's side of the write lock. It keeps the lock until another replica wants it, so a lone writer asks once.
+
+import { allKnow } from "../../../base/protocol-versions.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { isBusy } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
 import type { DatabaseReplica } from "./access.js";
 import { Answer, encodeLockRequest, Wish } from "./lock-keeper.js";
+import { announceReservation } from "./reservation.js";
 
 /** A replica that dies with the lock holds up the others for little more than this. */
 const LEASE_MS = 1000;
@@ -12,6 +15,9 @@ const LEASE_PER_COST = 4;
 /** While others wait, a replica begins no new transaction after this time. Each change of holder costs a round trip. */
 const SHARE_MS = 40;
 const RETRY_MS = 20;
+/** Of the time that writers wait, so that they outlast a replica that dies with a reservation. */
+const RESERVED_SHARE = 0.8;
+const RENEWAL_MS = 250;
 
 export class WriteLock {
   readonly #replica: DatabaseReplica;
@@ -23,12 +29,16 @@ export class WriteLock {
   #grantedAt = 0;
   #requests = 0;
   #leaseMs = LEASE_MS;
+  readonly #reservedMs: number;
+  /** Null without a reservation. */
+  #reservedAt: number | null = null;
   /** As far as this replica knows. */
   isHeld = false;
   /** Counts the times that it was granted. Others may have written in between. */
   grants = 0;
 
-  constructor(replica: DatabaseReplica) {
+  constructor(replica: DatabaseReplica, busyTimeoutMs: number) {
+    this.#reservedMs = RESERVED_SHARE * busyTimeoutMs;
     this.#replica = replica;
   }
 
@@ -39,6 +49,7 @@ export class WriteLock {
     return () => {
       this.#users -= 1;
       this.#wasUsed = true;
+      if (this.#users === 0) this.#endReservation();
       if (this.#users === 0 && this.#isWanted) this.release();
     };
   }
@@ -54,7 +65,23 @@ export class WriteLock {
     this.#leaseMs = LEASE_MS + LEASE_PER_COST * costMs;
   }
 
+  /** Keeps the lock even if this process is blocked, until it is released or no longer needed. */
+  async reserve(): Promise<void> {
+    const { clock, roster } = this.#replica;
+    const isRecent = this.#reservedAt !== null && clock.now() < this.#reservedAt + RENEWAL_MS;
+    if (!this.isHeld || isRecent || !allKnow(roster, "guardedMigrations")) return;
+    this.#reservedAt = clock.now();
+    await announceReservation(this.#replica, this.#reservedMs);
+  }
+
+  #endReservation(): void {
+    if (this.#reservedAt === null) return;
+    this.#reservedAt = null;
+    void announceReservation(this.#replica, 0);
+  }
+
   release(): void {
+    this.#endReservation();
     if (!this.isHeld) return;
     this.isHeld = false;
     void this.#ask(Wish.release);

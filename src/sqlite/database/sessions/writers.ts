@@ -4,10 +4,10 @@
 import { NoSpace, OutcomeUnknown } from "../../../library/replica/calls/errors.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Entry, LoggedTransaction } from "../machine/entry.js";
-import { SqlError } from "../statements/sql-error.js";
+import { clientHasGone, SqlError } from "../statements/sql-error.js";
 import type { Access } from "./access.js";
 import { type Batch, type Outcomes, tryBatch } from "./batch.js";
-import { sizeOf } from "./call.js";
+import { type Client, sizeOf } from "./call.js";
 import { Committer } from "./committer.js";
 import type { Transaction } from "./transaction.js";
 
@@ -16,6 +16,7 @@ const GROUP_BYTES = 1 << 20;
 const GROUP_MS = 10;
 
 interface Waiter {
+  readonly client: Client;
   readonly deadline: number;
   reject(error: unknown): void;
 }
@@ -55,18 +56,22 @@ export class Writers {
   }
 
   /** Resolves when the batch has been committed, or has failed. */
-  write(batch: Batch): Promise<Outcomes> {
+  write(batch: Batch, client: Client): Promise<Outcomes> {
     const deadline = this.#committer.deadline();
-    return new Promise((resolve, reject) => this.#add({ batch, isAlone: false, deadline, resolve, reject }));
+    return new Promise((resolve, reject) =>
+      this.#add({ client, batch, isAlone: false, deadline, resolve, reject }),
+    );
   }
 
   /**
    * Resolves when no other transaction writes, with the function that lets them go on. By then this replica has all
    * that was committed before the call, because the log never checks a transaction that ends without a write.
    */
-  turn(deadline = this.#committer.deadline()): Promise<() => void> {
+  turn(client: Client, deadline = this.#committer.deadline()): Promise<() => void> {
     const mark = this.#committer.mark();
-    return new Promise((resolve, reject) => this.#add({ batch: null, mark, deadline, resolve, reject }));
+    return new Promise((resolve, reject) =>
+      this.#add({ client, batch: null, mark, deadline, resolve, reject }),
+    );
   }
 
   /** Call this in the transaction's turn. If it resolves with an error, the transaction is still open. */
@@ -76,19 +81,30 @@ export class Writers {
     while (await committer.untilReady(deadline)) {
       const prepared = await transaction.prepare();
       if (prepared instanceof SqlError) return prepared;
-      if (await committer.propose(prepared.entry, prepared.digest, transaction.costMs)) return null;
+      if (await committer.propose(prepared.entry, prepared.effect, transaction.costMs)) return null;
     }
     throw committer.timedOut();
   }
 
   exclusively<T>(work: () => T | PromiseLike<T>): Promise<T> {
     // The replica whose turn it is may run a long migration.
-    return this.#committer.exclusively(work, () => this.turn(Number.POSITIVE_INFINITY));
+    return this.#committer.exclusively(work, () => this.turn({ isGone: false }, Number.POSITIVE_INFINITY));
   }
 
   /** Call this before the replica is closed, so that the others need not wait for the lock to expire. */
   releaseLock(): void {
     this.#committer.lock.release();
+  }
+
+  /** Call this in a turn, before a statement that may block the process for long. */
+  reserveLock(): Promise<void> {
+    return this.#committer.lock.reserve();
+  }
+
+  /** Otherwise each of them would get its turn, and keep the others waiting until its transaction expires. */
+  dropGone(): void {
+    for (const { client, reject } of this.#queue) if (client.isGone) reject(clientHasGone());
+    this.#queue = this.#queue.filter(({ client }) => !client.isGone);
   }
 
   #add(waiter: WaitingBatch | WaitingTurn): void {
@@ -147,7 +163,10 @@ export class Writers {
     else if (next?.batch === null) {
       this.#queue.shift();
       await this.#committer.catchUpTo(next.mark).then(() => new Promise<void>(next.resolve), next.reject);
-    } else if (next !== undefined) await this.#writeGroup();
+    } else if (next !== undefined) {
+      if (changesSchema(next.batch)) await this.reserveLock();
+      await this.#writeGroup();
+    }
   }
 
   async #writeGroup(): Promise<void> {
@@ -156,16 +175,16 @@ export class Writers {
     const group: WaitingBatch[] = [];
     let tried: Tried[] = [];
     try {
-      const { entry, digest, costMs } = await access.use(this, (state) => {
+      const { entry, effect, costMs } = await access.use(this, (state) => {
         const begunAt = clock.now();
         tried = this.#tryGroup(state, group);
-        const digest = state.trialDigest;
+        const effect = state.trialEffect;
         state.endTrial();
-        return { entry: entryOf(state.commits, tried), digest, costMs: clock.now() - begunAt };
+        return { entry: entryOf(state.commits, tried), effect, costMs: clock.now() - begunAt };
       });
       const holds =
         entry.transactions.length > 0
-          ? await this.#committer.propose(entry, digest, costMs)
+          ? await this.#committer.propose(entry, effect, costMs)
           : await this.#isLatest(entry.base);
       if (holds) for (const { waiter, outcomes } of tried) waiter.resolve(outcomes);
       else this.#putBack(group);
@@ -206,6 +225,7 @@ export class Writers {
   #putBack(group: readonly WaitingBatch[]): void {
     this.#queue = [...group, ...this.#queue];
     for (const { deadline } of group) this.#watch(deadline);
+    this.dropGone();
   }
 
   #fail(group: readonly (WaitingBatch | WaitingTurn)[], tried: readonly Tried[], error: unknown): void {
@@ -225,7 +245,11 @@ function isOfContent(error: unknown): boolean {
 }
 
 function mayShare({ batch, isAlone }: WaitingBatch): boolean {
-  return batch.hasForeignKeys && !isAlone;
+  return batch.hasForeignKeys && !isAlone && !changesSchema(batch);
+}
+
+function changesSchema({ calls }: Batch): boolean {
+  return calls.some(({ statement }) => statement.kind === "schema");
 }
 
 function entryOf(base: number, tried: readonly Tried[]): Entry {

@@ -67,6 +67,10 @@ export function busy(reason: string): SqlError {
   return new SqlError("SQLITE_BUSY", reason);
 }
 
+export function clientHasGone(): SqlError {
+  return busy("the client has given up this request");
+}
+
 export function tooBig(reason: string): SqlError {
   return new SqlError("SQLITE_TOOBIG", reason);
 }

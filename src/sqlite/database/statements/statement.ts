@@ -20,6 +20,10 @@ export interface Runnable extends Parameters {
   readonly possibleShadows: readonly string[];
   /** Whether it may call `last_insert_rowid()`. */
   readonly readsLastStatement: boolean;
+  /** Whether it adds rows, unless it fails or finds none to add. */
+  readonly inserts: boolean;
+  /** The function by which it asks what an earlier statement has done; null if it has none. */
+  readonly asksFor: "changes" | "last_insert_rowid" | null;
   /** Why it would not work outside a transaction; null if it would. */
   readonly needsTransaction: string | null;
 }
@@ -74,6 +78,8 @@ function read(text: string): Statement {
     droppedTable: null,
     possibleShadows: [],
     readsLastStatement: false,
+    inserts: false,
+    asksFor: null,
     needsTransaction: null,
   };
   if (first.words[0] !== "PRAGMA") return { ...plain, ...effectOf(examined(plain.sql), first, names) };
@@ -170,9 +176,18 @@ function effectOf(
   const writes = caller >= COMMAND && words[0] !== "EXPLAIN";
   if (writes) checkSameEverywhere(names);
   if (writes) checkGuardsHold(words, names);
-  const callsChanges =
+  const inserts = writes && caller === COMMAND && words.includes("INTO");
+  const calls = (wanted: string, end = words.length): boolean =>
     words[0] !== "CREATE" &&
-    names.some((name, i) => name === "CHANGES" && words[i + 1] === "(" && words[i + 2] === ")");
+    names.some((name, i) => i < end && name === wanted && words[i + 1] === "(" && words[i + 2] === ")");
+  const callsChanges = calls("CHANGES");
+  // In RETURNING, it is about the statement's own row. And some drivers read both functions after every write.
+  const callsRowid =
+    calls(
+      "LAST_INSERT_ROWID",
+      inserts && words.includes("RETURNING") ? words.indexOf("RETURNING") : undefined,
+    ) &&
+    (writes || !callsChanges);
   const dropsTable = words[0] === "DROP" && words[1] === "TABLE";
   return {
     // New statistics count only once the schema has been read again.
@@ -181,6 +196,8 @@ function effectOf(
     droppedTable: dropsTable ? unquoted(tokens.at(-1)!.text) : null,
     possibleShadows: writes ? [...new Set(names.filter((name) => SHADOW_ENDING.test(name)))] : [],
     readsLastStatement,
+    inserts,
+    asksFor: callsRowid ? "last_insert_rowid" : callsChanges ? "changes" : null,
     needsTransaction: callsChanges
       ? "changes() is 0 when a transaction begins, but each result has the rows affected"
       : null,

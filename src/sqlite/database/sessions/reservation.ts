@@ -1,0 +1,57 @@
+// A migration blocks its process, which then cannot renew the write lock, and may lose its links and the leadership.
+// So the holder first asks every member to keep the lock for it, whichever of them may lead. Like the lock, this is
+// needed only for progress.
+import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { inTime } from "../../../base/wait.js";
+import { isBusy } from "../../../library/replica/calls/errors.js";
+import { Topic } from "../../../library/replica/calls/questions.js";
+import type { DatabaseReplica } from "./access.js";
+
+/** Time is counted in ticks, so that it stands still while this replica applies the migration itself. */
+const TICK_MS = 250;
+/** By then the request has left this process, so a slow member need not hold it up. */
+const ANSWER_MS = 100;
+
+/** Asks all members to keep the lock for this replica for `ms`; 0 ends that. */
+export async function announceReservation(replica: DatabaseReplica, ms: number): Promise<void> {
+  const { id, connected } = replica.status();
+  const writer = ByteWriter.forShort();
+  writer.varint(id);
+  writer.varint(Math.ceil(ms));
+  const question = writer.take();
+  const tell = (member: number): Promise<unknown> =>
+    replica.askMember(member, Topic.reservation, question).catch((error: unknown) => {
+      if (!isBusy(error)) throw error;
+    });
+  await inTime(replica.clock, ANSWER_MS, Promise.all([id, ...connected].map(tell)));
+}
+
+/** What one member has been asked last. */
+export class Reservation {
+  readonly #replica: DatabaseReplica;
+  readonly #onChange: () => void;
+  #timer: unknown;
+  /** Nobody else is granted the lock; 0 if anybody is. */
+  owner = 0;
+
+  constructor(replica: DatabaseReplica, onChange: () => void) {
+    this.#replica = replica;
+    this.#onChange = onChange;
+    replica.answerQuestions(async (question) => {
+      const reader = new ByteReader(question);
+      const from = reader.varint();
+      const ms = reader.varint();
+      if (ms > 0 || from === this.owner) this.#keepFor(from, ms);
+      return new Uint8Array(0);
+    }, Topic.reservation);
+  }
+
+  #keepFor(owner: number, ms: number): void {
+    const { clock, isOpen } = this.#replica;
+    clock.cancel(this.#timer);
+    this.owner = ms > 0 && isOpen ? owner : 0;
+    if (this.owner !== 0)
+      this.#timer = clock.at(clock.now() + TICK_MS, () => this.#keepFor(owner, ms - TICK_MS));
+    this.#onChange();
+  }
+}
