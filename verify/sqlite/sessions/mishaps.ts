@@ -115,6 +115,8 @@ async function giveUp({ dice, world }: Stage, id: number): Promise<void> {
 /** Virtual time stands still while SQL runs. To the others, a blocked process looks like one that is cut off. */
 async function migrateSlowly({ dice, world }: Stage, id: number): Promise<void> {
   const client = world.client(id);
+  // If an earlier cut has swallowed an answer, the replica believes that it has the lock until its question expires.
+  await world.sleep(world.replica(id).options.requestTimeoutMs);
   const block = async (mostMs: number): Promise<void> => {
     world.cluster.cut([[id], IDS.filter((each) => each !== id)]);
     await world.sleep(dice.below(mostMs));
