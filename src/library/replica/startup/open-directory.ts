@@ -214,7 +214,8 @@ export async function open<C, R, Q, A>(
     return pause();
   });
   const digestFile = new DigestFile(disk, digests, (error) => options.onFailed(error));
-  if (options.checksReplay === true) executor.onDigest = (digest) => digestFile.note(digest);
+  if (options.checksReplay === true)
+    executor.onDigest = (digest) => digestFile.note(digest, wal.syncedChosenUpTo);
   options.toClose.push(() => digestFile.close());
   const run = Number.parseInt(randomHex(6), 16);
   const runs = await KnownRuns.open(disk, { incarnation, run }, (error) => options.onFailed(error));

@@ -1,11 +1,12 @@
-// The file `digests`, with the last two digests of this replica's state. After a crash, they show whether the replay of
-// the log gives the same state as before (C2). The older one is for a log that has not yet marked the slot of the newer
-// one as chosen. Rule: writes are not synced, because a process that is killed loses none of them, and an older digest
+// The file `digests`, with the last digests of this replica's state. After a crash, they show whether the replay of the
+// log gives the same state as before (C2). The older ones are for a log that has not yet marked the slots of the newer
+// ones as chosen. Rule: writes are not synced, because a process that is killed loses none of them, and an older digest
 // is as true as a newer one.
 
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
 import { isNoSpace } from "../../../base/no-space.js";
+import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { Disk, DiskFile } from "../../wal/disk.js";
 import { replaceFile } from "../../wal/identity.js";
 import { readIntact } from "../../wal/unreadable.js";
@@ -39,9 +40,11 @@ export class DigestFile {
     this.#onFailed = onFailed;
   }
 
-  /** Writes it in the background. */
-  note(digest: NotedDigest): void {
-    this.#digests = [...this.#digests.filter(({ slot }) => slot < digest.slot), digest].slice(-KEPT);
+  /** Writes it in the background. A replay would reach `markedUpTo`, so the last digest up to there stays too. */
+  note(digest: NotedDigest, markedUpTo: Slot): void {
+    const all = [...this.#digests.filter(({ slot }) => slot < digest.slot), digest];
+    const reachable = all.findLast(({ slot }) => slot <= markedUpTo);
+    this.#digests = all.filter((one, i) => one === reachable || i >= all.length - KEPT);
     if (this.#isWriteQueued) return;
     this.#isWriteQueued = true;
     void this.#enqueue(() => {
