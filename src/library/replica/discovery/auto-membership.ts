@@ -181,8 +181,11 @@ export class AutoMembership implements MembershipPolicy {
   }
 
   get hasSpare(): boolean {
-    const members = this.#replica().roster?.members ?? [];
-    return this.#own?.goal === "voter" && members.filter(({ goal }) => goal === "voter").length > this.size;
+    if (this.#own?.goal !== "voter") return false;
+    const { roster, linked } = this.#replica().reconciler!.view();
+    // A new member can be ready before it is in the roster here: that of a witness is up to a second old (W3).
+    const unlisted = linked.filter((id) => id >= roster.nextId);
+    return roster.members.filter(({ goal }) => goal === "voter").length + unlisted.length > this.size;
   }
 
   async resign(): Promise<void> {
