@@ -59,6 +59,8 @@ export const SINCE = {
   namesAsDefaults: 8,
   /** Replicas keep a summary of the chosen values, and compare it (G12). */
   histories: 8,
+  /** Objects: migrations in force before all nodes have them, dead letters, and work that is set aside (O10 to O13). */
+  safeDeploys: 8,
 } as const;
 
 /** The first release with each version. */

@@ -253,7 +253,7 @@ interface OwnPlacementGroupOptions extends PlacementOptions {
   /** Its backups hold the shards, not its own state. */
   readonly backing?: {
     readonly snapshot: () => Promise<StateSnapshot>;
-    readonly convert: (backup: RestoreSource) => RestoreSource;
+    readonly convert?: (backup: RestoreSource) => RestoreSource;
   };
 }
 

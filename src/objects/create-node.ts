@@ -10,11 +10,14 @@ import {
 import { libraryWording } from "../library/faults/wording.js";
 import { NODE_PLATFORM } from "../library/node/platform.js";
 import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
+import { builtInDriver } from "../sqlite/driver.js";
 import type { ObjectTypes } from "./machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "./machine/object-machine.js";
 import { addBacklogMetrics } from "./node/metrics.js";
+import type { NodeSnapshot } from "./node/node-snapshot.js";
 import { nodeOf, type ObjectNode } from "./node/object-node.js";
 import { type Assembly, startShardedNode } from "./shards/assembly.js";
+import { OneShardBackups } from "./shards/backups/one-shard-backups.js";
 import { refusingOtherForm } from "./shards/data-form.js";
 import { NODE_FOLDERS } from "./shards/host/copy-folders.js";
 import { SHARD_OPTIONS, type ShardOptions, shardSettingsOf } from "./shards/shard-options.js";
@@ -103,10 +106,20 @@ export function startNode<Types extends ObjectTypes>(
   if (settings !== null)
     return startShardedNode({ own, folders, simulated, settings, program, replica: rest });
   const machine = objectMachine(program);
+  const backing = { snapshot: (): Promise<NodeSnapshot> => backups.snapshot() };
   const started = startReplica(
-    checkReplica({ ...own, checksReplay: true, wording: libraryWording("node") }, { ...rest, machine }),
+    checkReplica(
+      { ...own, backing, checksReplay: true, wording: libraryWording("node") },
+      { ...rest, machine },
+    ),
   );
-  const node = nodeOf<Types>(started.replica, machine.objects, started);
+  const backups = new OneShardBackups(started.replica, {
+    ...platform,
+    folders,
+    dataDir: options.dataDir,
+    driver: program.driver ?? builtInDriver("createNode"),
+  });
+  const node = nodeOf<Types>(started.replica, machine.objects, started, backups);
   if (options.metrics)
     addBacklogMetrics(options.metrics, { status: node.status, isOpen: () => started.replica.isOpen });
   return node;

@@ -98,14 +98,18 @@ export class Connection {
     return statement;
   }
 
-  /** Sets up the database of a state machine. */
-  configure(mustSync: boolean, cacheKib: number): void {
+  /** Sets up the database of a state machine. `mayShrink` lets a new one use `incremental_vacuum`. */
+  configure(mustSync: boolean, cacheKib: number, mayShrink = false): void {
     // With NORMAL, a checkpoint syncs both files. Nobody else may open them, because a reader would hold it up.
     // Only commits write files: a statement needs no other folder, and never finds the disk full. Also, before 3.50.2
     // a rollback of spilled pages left frames without checksums in the write-ahead log.
     this.exec(`
       PRAGMA busy_timeout = 0; PRAGMA locking_mode = EXCLUSIVE; PRAGMA page_size = ${PAGE_BYTES};
-      PRAGMA synchronous = ${mustSync ? "NORMAL" : "OFF"}; PRAGMA fullfsync = ON;
+      PRAGMA synchronous = ${mustSync ? "NORMAL" : "OFF"}; PRAGMA fullfsync = ON`);
+    // In an existing file, the pragma would write, and so need space.
+    if (mayShrink && this.rows<{ page_count: number }>("PRAGMA page_count")[0]?.page_count === 0)
+      this.exec("PRAGMA auto_vacuum = INCREMENTAL");
+    this.exec(`
       PRAGMA journal_mode = WAL; PRAGMA wal_autocheckpoint = 0; PRAGMA journal_size_limit = ${KEPT_LOG_BYTES};
       PRAGMA cache_size = -${cacheKib}; PRAGMA cell_size_check = ON;
       PRAGMA temp_store = MEMORY; PRAGMA cache_spill = OFF`);

@@ -14,6 +14,9 @@ interface Closable {
   close(): void;
 }
 
+/** The content of a database, or a function that writes one. */
+type Source = AsyncIterable<Uint8Array> | ((path: string) => void);
+
 interface Replacement {
   /** Throws if the file that was received cannot be used. */
   check(path: string): void | Promise<void>;
@@ -30,6 +33,7 @@ export class DatabaseFiles {
   #lackOfSpace: Error | null = null;
   #snapshots: FrozenFile[] = [];
   #snapshotCount = 0;
+  #isReplacing = false;
 
   private constructor(folder: DatabaseFolder, mustSync: boolean, file: FileHandle) {
     this.folder = folder;
@@ -124,12 +128,26 @@ export class DatabaseFiles {
     );
   }
 
+  /** Whether the file is being copied or replaced. It must not shrink meanwhile. */
+  get isInUse(): boolean {
+    return this.#isReplacing || this.#snapshots.some(({ isOver }) => !isOver);
+  }
+
   /** The old database can be read until the new one is open. */
-  async replace(chunks: AsyncIterable<Uint8Array>, { check, switchTo }: Replacement): Promise<void> {
+  async replace(source: Source, replacement: Replacement): Promise<void> {
+    this.#isReplacing = true;
+    try {
+      await this.#replace(source, replacement);
+    } finally {
+      this.#isReplacing = false;
+    }
+  }
+
+  async #replace(source: Source, { check, switchTo }: Replacement): Promise<void> {
     const { folder } = this;
     await this.#endSnapshots();
     try {
-      await folder.receive(chunks);
+      await (typeof source === "function" ? folder.create(source) : folder.receive(source));
       await check(folder.incoming);
     } catch (error) {
       await folder.tidy();

@@ -132,6 +132,14 @@ export class DatabaseFolder {
     }
   }
 
+  /** Like `receive`, for a function that writes the file itself. */
+  async create(write: (path: string) => void): Promise<void> {
+    write(this.incoming);
+    if (!this.#mustSync) return;
+    const file = await open(this.incoming, "r+");
+    await file.sync().finally(() => file.close());
+  }
+
   /** Until `dropFallback`, a restart leads to the database in `chunks`. */
   keepFallback(chunks: Iterable<Uint8Array>): void {
     const unfinished = join(this.#path, "state-fallback.new");

@@ -26,7 +26,7 @@ export function* chunksOf({ fd }: FileHandle): Generator<Uint8Array> {
       chunk.length - skipped,
       start + skipped,
     );
-    assert(skipped + bytesRead === chunk.length, "a database never shrinks");
+    assert(skipped + bytesRead === chunk.length, "a database never shrinks while it is read");
     yield chunk;
   }
 }
@@ -88,7 +88,7 @@ export class FrozenFile implements AsyncIterableIterator<Uint8Array> {
         this.#spare ??= openSync(this.#sparePath, "w+");
         assert(
           readSync(this.#file.fd, page, 0, PAGE_BYTES, position) === PAGE_BYTES,
-          "a database never shrinks",
+          "a database never shrinks while it is read",
         );
         writeFileSync(this.#spare, page);
         this.#saved.set(position, this.#saved.size * PAGE_BYTES);
@@ -116,7 +116,7 @@ export class FrozenFile implements AsyncIterableIterator<Uint8Array> {
     const skipped = start === LOCKED_AT ? PAGE_BYTES : 0;
     chunk.fill(0, 0, skipped);
     const { bytesRead } = await this.#file.read(chunk, skipped, chunk.length - skipped, start + skipped);
-    assert(skipped + bytesRead === chunk.length, "a database never shrinks");
+    assert(skipped + bytesRead === chunk.length, "a database never shrinks while it is read");
     // Pages that were overwritten during the read have been saved, too.
     for (let at = 0; at < chunk.length; at += PAGE_BYTES) {
       const saved = this.#saved.get(start + at);

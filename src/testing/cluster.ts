@@ -1,11 +1,13 @@
 // A simulated cluster: replicas, the network between them, and what happens to both. `testCluster` lets a test use it,
 // `simulate` uses it at random.
 import { Random } from "../base/random.js";
+import { MachineMismatch } from "../library/machine/machine.js";
 import { Closed, OutcomeUnknown } from "../library/replica/calls/errors.js";
 import type { ReplicaStatus } from "../library/replica/status.js";
 import type { Entries } from "../objects/machine/catalog.js";
 import type { Objects } from "../objects/machine/objects.js";
 import { migrationOf } from "../objects/machine/reading.js";
+import { UsedTooLate } from "../objects/machine/used-too-late.js";
 import { missingMigrations } from "../objects/node/catalog-keeper.js";
 import { defaultConfig } from "../paxos/cluster/genesis.js";
 import { Deliveries } from "./deliveries.js";
@@ -148,7 +150,9 @@ export class Cluster {
 
   /** Fails if a migration is missing or throws, even for objects that have not been used since the upgrade. */
   #checkObjects(): void {
-    const objects = this.objects.find((each) => each.isOwnInForce && each.openStore !== null);
+    const objects = this.objects.find(
+      (each) => each.isOwnInForce && each.fit === "fits" && each.openStore !== null,
+    );
     if (objects === undefined) return;
     try {
       if (this.#catalog.missing.length > 0) throw new Error(this.#catalog.missing.join("; "));
@@ -179,7 +183,7 @@ export class Cluster {
   /** Starts all replicas, and waits until they have a leader. */
   async form(): Promise<void> {
     const ready = this.ids.map((replica) => {
-      const running = this.host(replica).start();
+      const running = this.#boot(replica);
       return this.until(running, running.replica.ready(), { replica, name: "ready" });
     });
     try {
@@ -203,13 +207,22 @@ export class Cluster {
   /** Resolves when the replica has read its disk. */
   async start(replica: number): Promise<void> {
     this.#note(`start replica ${replica}`);
-    const running = this.host(replica).start();
-    // After a migration, nothing shows any more that an earlier one was changed.
-    running.replica.on("fault", ({ text }) => {
-      if (this.#failsOnComplaints && text === running.machine?.control?.first?.complaint())
-        this.fail(new Error(text));
-    });
+    const running = this.#boot(replica);
     await this.until(running, running.replica.started(), { replica, name: "started" });
+  }
+
+  #boot(replica: number): Running {
+    const running = this.host(replica).start();
+    if (!this.#failsOnComplaints) return running;
+    running.replica.on("fault", ({ text, error }) => {
+      // After a migration, nothing shows any more that an earlier one was changed.
+      if (text === running.machine?.control?.first?.complaint()) this.fail(new Error(text));
+      if (error instanceof UsedTooLate) this.fail(error);
+    });
+    void running.replica.crashed.then((error) => {
+      if (error instanceof MachineMismatch && objectsIn(running.machine) !== null) this.fail(error);
+    });
+    return running;
   }
 
   /** The replica runs `program` from its next start on. */

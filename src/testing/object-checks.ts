@@ -2,9 +2,10 @@
 import { copyOf } from "../library/machine/copy.js";
 import { describeId, keyIn, typeIn } from "../objects/machine/ids.js";
 import type { Objects } from "../objects/machine/objects.js";
-import { stateOf } from "../objects/machine/reading.js";
+import { migrationOf, stateOf } from "../objects/machine/reading.js";
 import { contentOf } from "../objects/store/message-records.js";
 import type { Cluster } from "./cluster.js";
+import type { FieldChanges } from "./field-changes.js";
 import { judge } from "./invariant.js";
 import { type LeaderRun, lineOf } from "./leader-runs.js";
 import { allIds } from "./object-program.js";
@@ -24,15 +25,17 @@ type Invariants = Pick<Release, "invariant" | "overall">;
 
 export class ObjectChecks {
   readonly #given: Release & { readonly upgrade?: Release | undefined };
+  readonly #fields: FieldChanges;
   readonly #isUpgraded: (objects: Objects) => boolean;
   /** By object, the last run that has failed. */
   readonly #failures = { alarm: new Map<string, LeaderRun>(), message: new Map<string, LeaderRun>() };
   /** The messages that were refused without `onRefused`. */
   readonly #dropped: LeaderRun[] = [];
   /** Of the catalog whose objects have been checked. */
-  #generation = 1;
+  #revision = 1;
 
-  constructor(given: Release, isUpgraded: (objects: Objects) => boolean) {
+  constructor(given: Release, isUpgraded: (objects: Objects) => boolean, fields: FieldChanges) {
+    this.#fields = fields;
     this.#given = given;
     this.#isUpgraded = isUpgraded;
   }
@@ -48,15 +51,23 @@ export class ObjectChecks {
       if (command?.ending === "dropped") this.#dropped.push(run);
       if (command?.ending === "retried" && command.kind !== "call")
         this.#failures[command.kind].set(command.id, run);
-      if (command?.state !== undefined) check(command.id, command.state, `after ${text}`);
+      if (command?.state !== undefined) {
+        check(command.id, command.state, `after ${text}`);
+        this.#fields.checkAfterCommand(command.id, command.state, `after ${text}`);
+      }
       if (command?.ending === "done" || command?.ending === "dropped") lastDone = text;
     }
+    // This node cannot migrate the objects that no command has used.
+    if (objects.fit === "behind") return;
     if (lastDone !== null) this.#checkOverall(objects, `after ${lastDone}`);
-    if (objects.catalog.generation <= this.#generation) return;
-    this.#generation = objects.catalog.generation;
+    if (objects.catalogRevision <= this.#revision) return;
+    this.#revision = objects.catalogRevision;
     // Also those that no later command uses.
-    for (const id of allIds(objects))
-      check(id, copyOf(stateOf(objects, id)), `for ${describeId(id)} after the upgrade`);
+    for (const id of allIds(objects)) {
+      const state = copyOf(stateOf(objects, id));
+      check(id, state, `for ${describeId(id)} after the upgrade`);
+      if (migrationOf(objects, id) !== null) this.#fields.checkMigrated(id, state);
+    }
     this.#checkOverall(objects, "after the upgrade");
   }
 
@@ -64,7 +75,7 @@ export class ObjectChecks {
     const { upgrade, invariant, overall } = this.#given;
     if (upgrade === undefined || !this.#isUpgraded(objects)) return this.#given;
     // A release that only edits commands leaves the catalog, and so the shapes of the states, as they are.
-    const isOnlyEdited = objects.catalog.generation === 1;
+    const isOnlyEdited = objects.catalogRevision === 1;
     return {
       invariant: upgrade.invariant ?? (isOnlyEdited ? invariant : undefined),
       overall: upgrade.overall ?? overall,
@@ -90,7 +101,8 @@ export class ObjectChecks {
       if (this.#dropped.length === 0) throw error;
       const lines = this.#dropped.slice(-MOST_DROPPED).map((run) => `\n  ${lineOf(run)}`);
       const { message, cause } = error as Error;
-      const note = "Before that, messages without onRefused were refused, and so dropped. The latest:";
+      const note =
+        "Before that, messages without onRefused were refused, and so became dead letters. The latest:";
       throw new Error(`${message}\n\n${note}${lines.join("")}`, { cause });
     }
   }

@@ -119,7 +119,10 @@ describe("messages in simulate", () => {
       text,
       /^overall does not hold after .*: it got \{ wallet: new Map\(\[\["\w+", \{ cents: -\d/,
     );
-    assert.match(text, /so dropped. The latest:\n {2}\{ credit: \d \} of wallet "closed" .* it is closed\n/);
+    assert.match(
+      text,
+      /so became dead letters. The latest:\n {2}\{ credit: \d \} of wallet "closed" .* it is closed\n/,
+    );
     assert.match(String(film), /\{ pay: \{ to: .*the error RangeError: it is closed/s);
     const { call, run } = pasted(text, { wallet: careless, sum });
     assert.equal(call.match(/propose/g)?.length, 1, call);

@@ -14,11 +14,12 @@ import type { ObjectOptions } from "../objects/machine/object-machine.js";
 import { checkCount, checkMake, checkReplicas, checkSeed } from "./check-options.js";
 import { Cluster } from "./cluster.js";
 import { commandOf } from "./executions.js";
+import { FieldChanges } from "./field-changes.js";
 import { checkInvariant } from "./invariant.js";
 import { literalOf } from "./literal.js";
 import { withMachine } from "./machine-folder.js";
 import { ObjectChecks } from "./object-checks.js";
-import { objectProgram, objectsIn, type Program } from "./object-program.js";
+import { type ObjectProgram, objectProgram, objectsIn, type Program } from "./object-program.js";
 import { Recorder } from "./recorder.js";
 import { Refusals } from "./refusals.js";
 import { saveRun } from "./save-run.js";
@@ -34,6 +35,7 @@ import {
   perform,
   type Step,
   withJumps,
+  withSlowDeploy,
 } from "./steps.js";
 
 export interface SimulateOptions<
@@ -93,7 +95,7 @@ export interface SimulateObjectsOptions<Types extends ObjectTypes, Next extends 
  * With `objects`, messages are delivered, the time of day jumps so that alarms fire, and the caches have different
  * sizes. `effects` are never called. Commands need not be deterministic: `Date`, `Math.random` and the global
  * `crypto.randomUUID` follow from the seed. It also rejects if `overall` does not hold, if a migration fails or is
- * missing, or if an alarm or a message keeps failing at the end of a run.
+ * missing, if a command goes on after it has returned, or if an alarm or a message keeps failing at the end of a run.
  */
 export async function simulate<
   Machine extends SomeMachine,
@@ -221,7 +223,7 @@ function draw({ given, replicas, commandsPerSeed }: Simulation, seed: number): A
     drawn(commands),
     upgrade === undefined ? null : drawn(upgrade.commands ?? commands),
   );
-  return hasObjects(given) ? withJumps(random, steps) : steps;
+  return hasObjects(given) ? withJumps(random, withSlowDeploy(random, steps)) : steps;
 }
 
 /** What may happen to a call in a faulty cluster. */
@@ -237,7 +239,12 @@ async function run(
 ): Promise<Error | null> {
   const fail = (error: Error) => cluster.fail(error);
   const checks = hasObjects(given)
-    ? new ObjectChecks(given, (objects) => areUpgraded(cluster, objects, next))
+    ? new ObjectChecks(
+        given,
+        // A leader may put the new shapes in force before all nodes have them.
+        (objects) => objects.catalogRevision > 1 || areUpgraded(cluster, objects, next),
+        new FieldChanges((program as ObjectProgram).types, ((next ?? program) as ObjectProgram).types),
+      )
     : null;
   const isNew = ({ control }: SomeMachine) =>
     (control?.inForce() ?? 0) > (oldVersion ?? Number.POSITIVE_INFINITY);

@@ -44,6 +44,9 @@ const PAUSE_MS = 60;
 const FAULT_MS = 1500;
 /** From the last upgrade until the new version is usually in force. */
 const RAISING_MS = 3000;
+/** The chance of a slow deploy of objects, and how many commands it adds. */
+const SLOW_DEPLOYS = 0.5;
+const SLOW_DEPLOY_COMMANDS = 20;
 /** The chance of a jump after a step. Its length is from a second to about a year, in any order of magnitude. */
 const JUMPS = 0.05;
 const LONGEST_JUMP_SECONDS = 2 ** 25;
@@ -69,6 +72,22 @@ export function drawSteps<Command>(
   for (const { at, step } of drawTimed(random, ids, newCommands))
     all.push({ at: begin + at, step: "propose" in step ? { proposeNew: step.propose, on: step.on } : step });
   return inOrder(all);
+}
+
+/**
+ * In some runs, the last node to be upgraded is first down for so long that the others migrate without it. It then
+ * comes back with the old release, and gets the latest commands once more.
+ */
+export function withSlowDeploy(random: Random, steps: readonly AnyStep[]): readonly AnyStep[] {
+  const at = steps.findLastIndex((step) => "upgrade" in step);
+  const last = steps[at];
+  if (last === undefined || !("upgrade" in last) || random.next() >= SLOW_DEPLOYS) return steps;
+  const commands = steps
+    .slice(0, at)
+    .filter((step) => "propose" in step)
+    .slice(-SLOW_DEPLOY_COMMANDS);
+  const absence = [{ crash: last.upgrade }, { after: RAISING_MS, restart: last.upgrade }];
+  return steps.toSpliced(at, 1, ...absence, ...commands, { ...last, after: FAULT_MS });
 }
 
 export function withJumps(random: Random, steps: readonly AnyStep[]): AnyStep[] {

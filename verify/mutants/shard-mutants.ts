@@ -163,8 +163,8 @@ const BUGS: readonly Mutant[] = [
     name: "shards ready when restarted",
     what: "a new node that restarts does not wait for the missing copies",
     file: READINESS,
-    find: "plan.arrived === undefined",
-    replace: "true",
+    find: "plan.arrived?.includes(self) === false;",
+    replace: "this.#hasStartedEmpty;",
   },
   {
     name: "shards never ready",

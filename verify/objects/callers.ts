@@ -21,6 +21,7 @@ import {
   type TypeName,
   typesIn,
   UNLUCKY_KEY,
+  versionIn,
 } from "./program.js";
 
 const CHAIN_LENGTH = 6;
@@ -36,8 +37,9 @@ export function tolerate(
   isRouted = cluster.isRouted,
 ): void {
   const { model, mayLackSpace } = cluster;
-  const isBlocked =
-    (release === Release.badMigration || (isRouted && release > Release.badMigration)) && key === UNLUCKY_KEY;
+  // An older node passes its requests on to one with the migration.
+  const mayMeetIt = release <= Release.badMigration || isRouted;
+  const isBlocked = mayMeetIt && cluster.newestRelease >= Release.badMigration && key === UNLUCKY_KEY;
   if (isBlocked && error instanceof ObjectFailed && error.code === "MIGRATION_FAILED")
     model.reached.add("a migration fails");
   else if (mayLackSpace && error instanceof NoSpace) model.reached.add("full disks refuse a call");
@@ -95,7 +97,12 @@ export class Callers {
   }
 
   /** A call of a room that is slow itself, or causes an alarm or a message that is. */
-  drawSlow(key: string, slowness: NonNullable<Action["slowness"]>, kind: "call" | "alarm" | "message"): Call {
+  drawSlow(
+    key: string,
+    slowness: NonNullable<Action["slowness"]>,
+    kind: "call" | "alarm" | "message",
+    command = "two",
+  ): Call {
     const { dice, log } = this.#cluster.site;
     const actions = this.#actions;
     const slow = { ...actions.plain(), slowness };
@@ -104,7 +111,7 @@ export class Callers {
         ? ({ kind: "schedule", command: "two", at: log.time.wallNow(), action: slow } as const)
         : actions.send({ type: "room", key: dice.pick(KEYS) }, "two", slow, 0);
     const action = kind === "call" ? slow : actions.plain([step]);
-    return this.#register({ type: "room", key, command: "two", once: undefined, action });
+    return this.#register({ type: "room", key, command, once: undefined, action });
   }
 
   /** A room sends a message to every object, so that one which is blocked gets its own before others do. */
@@ -174,7 +181,7 @@ export class Callers {
     if (isRouted) return true;
     // A kept result is plain data, whether it comes from an earlier call or with a snapshot.
     const isFirst = call.effect === undefined && !this.#repeated.has(call);
-    if (isFirst && running.machine.restores === restores) this.#checkClass(call, execution, told);
+    if (isFirst && running.machine.restores === restores) this.#checkClass(running, call, execution, told);
     this.#checkOrder(running, call, execution);
     if (site.dice.chance(0.2)) await this.#checkLocalRead(running, call, execution);
     return true;
@@ -207,8 +214,10 @@ export class Callers {
     }
   }
 
-  #checkClass({ action }: Call, { failure }: Execution, told: Told): void {
+  #checkClass({ release }: Running, { action }: Call, { failure, version }: Execution, told: Told): void {
     if (!("error" in told) || typeof failure !== "object") return;
+    // A node cannot run the command again on a state that its program does not expect.
+    if (version !== versionIn(release)) return;
     demand(
       told.error instanceof Declined,
       () => `keepsClasses: the error of action ${action.id} is a plain ${told.error.name}`,

@@ -6,6 +6,7 @@ import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
 import { drawSettings, nameOf, type Settings } from "../server/world/settings.js";
 import { Site } from "../server/world/site.js";
+import type { AccountRelease } from "./careless/account.js";
 import { CountedRuns } from "./counted-runs.js";
 import { Model } from "./model.js";
 import { NodeMachine, type Running, type Surroundings } from "./node-machine.js";
@@ -29,6 +30,12 @@ export class Cluster implements Surroundings {
   restartsFrozen = true;
   /** A disk has been full, so a call may be refused with `NoSpace`. */
   mayLackSpace = false;
+  /** Whether the operator looks after work that is set aside. */
+  retriesSetAside = true;
+  /** `Surroundings` describes these three. */
+  account: AccountRelease | null = null;
+  refusedAccount: AccountRelease | null = null;
+  crashes = 0;
   /** With those that have been removed. */
   readonly #all: NodeMachine[] = [];
   /** The ids of the actions that have frozen a process. */
@@ -37,7 +44,9 @@ export class Cluster implements Surroundings {
   constructor(seed: number, trace?: (line: string) => void, drawOwn?: (dice: Dice) => Partial<Settings>) {
     const dice = new Dice(seed);
     const log = new RunLog(trace, this.time.queue);
-    const versions = [dice.chance(0.3) ? SINCE.objects : PROTOCOL_VERSION, PROTOCOL_VERSION] as const;
+    const draw = dice.next();
+    const first = draw < 0.3 ? SINCE.objects : draw < 0.45 ? SINCE.outcomes : PROTOCOL_VERSION;
+    const versions = [first, PROTOCOL_VERSION] as const;
     const settings = { ...drawSettings(dice), replaceAfterMs: undefined, versions, ...drawOwn?.(dice) };
     const noStore = (): never => {
       throw new Error("a node has no key-value store");
@@ -48,6 +57,15 @@ export class Cluster implements Surroundings {
 
   get hasCatalog(): boolean {
     return this.runs.hasCatalog;
+  }
+
+  get newestRelease(): number {
+    return Math.max(...this.#all.map(({ release }) => release));
+  }
+
+  /** Whether every object is served while any one node is down. */
+  get hasSpareCopy(): boolean {
+    return this.withState.length >= 3;
   }
 
   shardOf(_address: Address): number {

@@ -1,6 +1,8 @@
 // Tells the model which runs of commands count. A leader's run counts when its batch is first applied, and that of a
 // logged call when it is first executed. Each command's result and digest are also compared between the copies.
 import { SINCE } from "../../src/base/protocol-versions.js";
+import { Overloaded } from "../../src/library/replica/calls/errors.js";
+import { ObjectFailed } from "../../src/objects/index.js";
 import type { Batch } from "../../src/objects/machine/batch.js";
 import type { Ticket } from "../../src/objects/machine/call-sessions.js";
 import { keyIn, typeIn } from "../../src/objects/machine/ids.js";
@@ -8,13 +10,13 @@ import { type LogCommand, operationIn } from "../../src/objects/machine/log-form
 import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
 import { type Objects, Superseded } from "../../src/objects/machine/objects.js";
 import { perform, type TaskRun } from "../../src/objects/machine/run/tasks.js";
-import type { Parcel, Task } from "../../src/objects/machine/tasks.js";
+import type { Parcel, Task, WorkName } from "../../src/objects/machine/tasks.js";
 import { type Execution, Executions } from "../../src/testing/executions.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import { demand } from "../server/checks/answers.js";
 import type { Site } from "../server/world/site.js";
 import type { Model } from "./model.js";
-import type { Invocation, TypeName } from "./program.js";
+import { type Invocation, type TypeName, versionIn } from "./program.js";
 
 interface Performed {
   readonly task: Task;
@@ -102,7 +104,15 @@ export class CountedRuns {
     const name = `${shard} ${run.batch}`;
     const made = this.#made.get(name) ?? { draft: run.draft, tasks: [] };
     if (made.draft !== run.draft) this.#site.log.violate(`batchIds: two batches have the id ${run.batch}`);
-    made.tasks.push({ task, result, invocations: this.#invocations.splice(0) });
+    const invocations = this.#invocations.splice(0);
+    const isPutOff = result instanceof ObjectFailed && result.cause instanceof Overloaded;
+    made.tasks.push({ task, result, invocations: isPutOff ? [] : invocations });
+    for (const { action, before, release } of run.program.knowsSafeDeploys === false ? [] : invocations) {
+      if (before.shape !== versionIn(release))
+        this.#site.log.violate(
+          `expectedShape: action ${action.id} of release ${release} gets the shape ${before.shape}`,
+        );
+    }
     this.#made.set(name, made);
     return result;
   }
@@ -121,6 +131,8 @@ export class CountedRuns {
       this.#model.reached.add("a call is logged for the old Synod");
       this.#count(place, objects, invocation);
     }
+    if ([...objects.catalog.entries.values()].some(({ early }) => early !== undefined))
+      this.#model.reached.add("a leader puts its migrations in force early");
     if (thrown instanceof Superseded) this.#model.reached.add("a logged call comes after the first batch");
     if (operation?.kind === "routed") this.#noteTicket(shard, operation.routed.ticket);
     else if (operation?.kind === "effectDone" && thrown === undefined) this.#model.deleteEffect(operation.id);
@@ -134,7 +146,7 @@ export class CountedRuns {
     const what = batch.isReservation ? "reservation" : "batch";
     this.#site.log.tell(place, `${what} ${batch.id} after ${batch.after} is applied: ${outcome}`);
     if (!isApplied) {
-      const isOutdated = batch.generation !== objects.catalog.generation;
+      const isOutdated = batch.generation !== objects.catalogRevision;
       reached.add(`a batch is skipped because of ${isOutdated ? "a new catalog" : "another batch"}`);
       return;
     }
@@ -165,10 +177,16 @@ export class CountedRuns {
     else if (task.kind === "effectDone") this.#model.deleteEffect(task.id);
     else if (task.kind === "reviewPin" && task.isEffectPending)
       this.#model.reached.add("a result is kept longer for a pending effect");
-    else if (task.kind === "cancel" && result === true) {
-      const { kind, object, id } = task.work;
-      this.#model.cancel(kind, { type: typeIn(object) as TypeName, key: keyIn(object) }, id);
-    }
+    else if (task.kind === "forgetRefusal" && result === true) this.#model.forgetRefusal(task.call.once);
+    else if ((task.kind === "cancel" || task.kind === "retry") && result === true)
+      this.#onOperator(task.kind, task.work);
+  }
+
+  #onOperator(request: "cancel" | "retry", { kind, object, id }: WorkName): void {
+    if (typeIn(object) === "account") return;
+    const address = { type: typeIn(object) as TypeName, key: keyIn(object) };
+    if (request === "cancel") this.#model.cancel(kind, address, id);
+    else if (kind === "alarm") this.#model.retryAlarm(address, id);
   }
 
   #noteTicket(shard: number, { node, incarnation, number }: Ticket): void {

@@ -8,9 +8,9 @@ import type { NodeMachine, Running } from "./node-machine.js";
 export const FAULTS_MS = 12_000;
 
 /** One fault, at a random time. Resolves when it is over. */
-export async function injectFault({ site, model, machines }: Cluster): Promise<void> {
+export async function injectFault({ site, model, machines }: Cluster, withinMs = FAULTS_MS): Promise<void> {
   const { dice, log } = site;
-  await log.sleep(dice.below(FAULTS_MS));
+  await log.sleep(dice.below(withinMs));
   const leader = machines.find(({ isLeader }) => isLeader);
   const machine = (dice.chance(0.5) ? leader : undefined) ?? dice.pick(machines);
   const life = machine.process?.life;

@@ -37,6 +37,8 @@ export class Mail {
   readonly all = new Map<string, ModelMessage>();
   /** Those that have not ended, in the same order. */
   readonly pending = new Set<ModelMessage>();
+  /** The names of those that were refused with nobody to tell. */
+  readonly dead = new Set<string>();
   readonly #reached: Set<Situation>;
 
   constructor(reached: Set<Situation>) {
@@ -86,6 +88,7 @@ export class Mail {
   refuse(message: ModelMessage, reason: Reason, instant: number): number {
     const { from, to, action, wantsRefund } = message;
     this.end(message, instant);
+    if (!wantsRefund && reason !== "canceled") this.dead.add(message.name);
     if (!wantsRefund) return action.cents ?? 0;
     const refund = { command: REFUND, action: refundOf(action), wantsRefund: false };
     this.post({ ...refund, from: to, to: from, refused: { message, reason }, sentAt: instant });

@@ -22,13 +22,15 @@ import type { Situation } from "./situations.js";
 
 const FIRST_RETRY_MS = 1000;
 
-export interface Execution extends Pick<Invocation, "text" | "now" | "isLogged"> {
+export interface Execution extends Pick<Invocation, "text" | "now" | "isLogged" | "version"> {
   /** Null if it has succeeded. */
   readonly failure: Reason | null;
   /** In the object's history. */
   readonly position: number;
   /** Among all executions. */
   readonly order: number;
+  /** It was refused in an attempt of an effect that has failed, so it may run again. */
+  isForgotten?: true;
 }
 
 export interface Call extends Address {
@@ -110,6 +112,8 @@ export class Model {
   readonly calls = new Map<number, Call>();
   /** By name. */
   readonly effects = new Map<string, ModelEffect>();
+  /** The ids of the effects of accounts, which the model does not follow. */
+  readonly otherEffects = new Set<string>();
   readonly mail = new Mail(this.reached);
   /** The names of effects and messages by their ids, as far as an effect or an operator has seen these. */
   readonly names = new Map<string, string>();
@@ -214,7 +218,15 @@ export class Model {
       this.#change(object, state, invocation.fee + (state === null ? centsAfter(invocation) : 0));
     } else if (failure === "too large") this.reached.add("an object would be too large");
     this.#executions += 1;
-    call?.executions.push({ text, now, isLogged, failure, position: history.last, order: this.#executions });
+    call?.executions.push({
+      text,
+      now,
+      version,
+      isLogged,
+      failure,
+      position: history.last,
+      order: this.#executions,
+    });
   }
 
   #checkSlowness({ action: { id, slowness }, now, isStopped }: Invocation): void {
@@ -232,7 +244,7 @@ export class Model {
       () => `exactlyOnce: action ${action.id} runs more often than it was sent`,
     );
     const last = executions.at(-1);
-    if (last === undefined) return;
+    if (last === undefined || last.isForgotten) return;
     const ms = now - last.now;
     demand(ms >= ONCE_MS[type], () => `exactlyOnce: action ${action.id} runs again after ${ms} ms`);
     demand(
@@ -301,13 +313,29 @@ export class Model {
     const name = this.names.get(id)!;
     this.canceled.push(`${kind} ${object.history.name} ${id}`);
     this.reached.add(`an operator cancels ${kind === "message" ? "a message" : (`an ${kind}` as const)}`);
-    if (kind === "message") this.#refuse(this.mail.find(name, "is canceled"), "canceled");
-    else if (kind === "effect")
+    if (kind === "message") {
+      if (!this.mail.dead.delete(name)) this.#refuse(this.mail.find(name, "is canceled"), "canceled");
+    } else if (kind === "effect")
       Object.assign(this.effects.get(name)!, { isDone: true, isCanceled: true, isDeleted: true });
     else {
       demand(object.alarms.delete(id), () => `alarmOnce: ${id} of ${object.history.name} is not set`);
       this.#change(object, object.history.state, 0);
     }
+  }
+
+  /** The log has deleted the outcome that was kept under this `once`. */
+  forgetRefusal(once: string): void {
+    const last = [...this.calls.values()].find((call) => call.once === once)?.executions.at(-1);
+    if (last === undefined) return;
+    demand(last.failure !== null, () => `exactlyOnce: the result for ${once} is forgotten`);
+    last.isForgotten = true;
+    this.reached.add("a refusal is forgotten when its effect fails");
+  }
+
+  /** An operator has made a failing alarm due. */
+  retryAlarm({ type, key }: Address, command: string): void {
+    const { alarms } = this.object(type, key);
+    alarms.set(command, { ...alarms.get(command)!, at: 0 });
   }
 
   beginEffect(name: string, { key, id }: Pick<EffectContext, "key" | "id">): void {
@@ -332,6 +360,7 @@ export class Model {
 
   /** The log says that it has succeeded. */
   deleteEffect(id: string): void {
+    if (this.otherEffects.has(id)) return;
     const effect = this.effects.get(this.names.get(id)!)!;
     demand(effect?.isDone === true, () => `runsAtLast: the effect ${id} is deleted, but has not succeeded`);
     effect.isDeleted = true;

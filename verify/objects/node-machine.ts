@@ -7,6 +7,7 @@ import { MemberRemoved } from "../../src/library/replica/members/member-error.js
 import { startNode } from "../../src/objects/create-node.js";
 import {
   type EffectContext,
+  MachineMismatch,
   type NodeOptions,
   ObjectFailed,
   type ObjectNode,
@@ -21,6 +22,7 @@ import { Dice } from "../server/world/dice.js";
 import { Machine } from "../server/world/machine.js";
 import { Process } from "../server/world/process.js";
 import type { Site } from "../server/world/site.js";
+import { type AccountRelease, accountOf } from "./careless/account.js";
 import type { CountedRuns } from "./counted-runs.js";
 import { Database } from "./database.js";
 import type { Model } from "./model.js";
@@ -37,6 +39,11 @@ export interface Surroundings {
   /** What an effect does besides taking time. It resolves with whether that has succeeded. */
   readonly inEffect: ((name: string, context: EffectContext, running: Running) => Promise<boolean>) | null;
   readonly runs: CountedRuns;
+  /** The release of the accounts that a new machine gets, and one with which a node must not run. */
+  readonly account: AccountRelease | null;
+  readonly refusedAccount: AccountRelease | null;
+  /** How many processes the accounts have killed. */
+  crashes: number;
   /** An endless command has frozen the process of a machine. */
   onFrozen(machine: NodeMachine, invocation: Invocation): void;
 }
@@ -64,6 +71,7 @@ export class NodeMachine extends Machine {
   #database: Database;
   /** What it starts the next time. */
   release: number;
+  account: AccountRelease | null;
   /** It is not started before this time. */
   downUntil = 0;
   isLeaving = false;
@@ -85,6 +93,7 @@ export class NodeMachine extends Machine {
     this.#world = world;
     this.#database = new Database(world.site, world.time);
     this.release = release;
+    this.account = world.account;
     if (world.site.machines.length < world.site.settings.size) this.version = world.site.settings.versions[0];
   }
 
@@ -127,12 +136,15 @@ export class NodeMachine extends Machine {
 
   override start(): void {
     const { site, model } = this.#world;
-    const { release } = this;
+    const { release, account } = this;
     const process = new Process(site, this);
     const { replica, ownOptions } = this.replicaPlan();
     const cacheSize = site.dice.pick(CACHE_SIZES);
     const edition = this.#drawEdition();
-    const objects = this.#programIn(process, edition);
+    const objects = {
+      ...this.#programIn(process, edition),
+      ...(account && this.#accountsIn(process, account)),
+    };
     this.tell(
       `* starts release ${release} with a cache of ${cacheSize} and protocol version ${this.version}`,
     );
@@ -155,7 +167,11 @@ export class NodeMachine extends Machine {
     node.on("leader", ({ leader }) => this.tell(`follows ${leader}`));
     const onFailed = (error: Error): void => {
       if (this.process !== process || process.isStopping) return;
-      if (this.expects(error)) this.stop(false);
+      if (account !== null && account === this.#world.refusedAccount && error instanceof MachineMismatch) {
+        model.reached.add("a migration that is merged late is refused");
+        this.downUntil = site.log.now + 500;
+        this.stop(false);
+      } else if (this.expects(error)) this.stop(false);
       else site.log.fail(error);
     };
     node
@@ -181,8 +197,23 @@ export class NodeMachine extends Machine {
         world.runs.onCommand(invocation);
         thread.run(invocation);
       },
+      onWrongShape: (text) => world.site.log.violate(`expectedShape: ${text}`),
       onEffect: this.#effectIn(process),
     });
+  }
+
+  #accountsIn({ life }: Process, release: AccountRelease): Program {
+    const world = this.#world;
+    const account = accountOf(release, {
+      onWrongShape: (text) => world.site.log.violate(`expectedShape: ${text}`),
+      onEffect: (id) => world.model.otherEffects.add(id),
+      onCrash: () => {
+        this.tell("* is killed by a command");
+        if (life.isAlive) world.crashes += 1;
+        life.die();
+      },
+    });
+    return { account } as unknown as Program;
   }
 
   /** Connects a copy that the running process has opened to the model, and to virtual time. */

@@ -1,5 +1,6 @@
 // An operator who looks at the work that waits and cancels some, and the checks of that work in a cluster at rest.
 import { isDeepStrictEqual } from "node:util";
+import { SINCE } from "../../src/base/protocol-versions.js";
 import type { PendingOptions, PendingWork } from "../../src/objects/index.js";
 import { demand } from "../server/checks/answers.js";
 import { tolerate } from "./callers.js";
@@ -16,7 +17,7 @@ function workOf({ kind, type, key, name: command, argument }: PendingWork): Work
   return { ...address, kind, command, name: kind === "alarm" ? String(id) : message! };
 }
 
-async function listed({ node }: Running, options: PendingOptions): Promise<PendingWork[]> {
+export async function listed({ node }: Running, options: PendingOptions): Promise<PendingWork[]> {
   const items: PendingWork[] = [];
   for await (const item of node.pending(options)) items.push(item);
   return items;
@@ -50,6 +51,20 @@ export async function cancelSome(cluster: Cluster): Promise<void> {
     if (cluster.serving.length > 0) cancelOne(cluster, dice.pick(cluster.serving)).catch(log.fail);
 }
 
+/** Retries the work that is set aside, for ever. Nothing else would run it. */
+export async function retrySetAside(cluster: Cluster): Promise<void> {
+  const retryAll = async (running: Running): Promise<void> => {
+    for (const work of await listed(running, { failing: true })) {
+      if (work.isSetAside && cluster.retriesSetAside && (await running.node.retry(work)))
+        cluster.model.reached.add("work that was set aside is retried");
+    }
+  };
+  for (const { log } = cluster.site; ; await log.sleep(3000))
+    await cluster.withAnyNode((running) =>
+      retryAll(running).catch((error) => tolerate(cluster, running, "", error)),
+    );
+}
+
 /** Once nothing changes any more, `pending()` and `inspect()` must show what the model has. */
 export async function checkPendingWork(cluster: Cluster): Promise<void> {
   let flaw: string | null = "no node answers";
@@ -67,7 +82,7 @@ export async function checkPendingWork(cluster: Cluster): Promise<void> {
   await cluster.until(isFlawless, () => flaw!);
 }
 
-async function flawOfLists({ model }: Cluster, running: Running): Promise<string | null> {
+async function flawOfLists({ model, site }: Cluster, running: Running): Promise<string | null> {
   const names = (work: readonly Work[]): string[] => work.map(describeWork).sort();
   const all = await listed(running, {});
   // An effect may have succeeded without that being recorded. After a rollback, no node may be able to run it again.
@@ -80,6 +95,10 @@ async function flawOfLists({ model }: Cluster, running: Running): Promise<string
   const withError = names(all.filter(({ error }) => error !== null).map(workOf));
   if (!isDeepStrictEqual(failing, withError))
     return `showsWork: [${failing}] are listed as failing, but [${withError}] have an error`;
+  const dead = (await listed(running, { dead: true })).map((letter) => workOf(letter).name);
+  const lost = [...model.mail.dead].filter((name) => !dead.includes(name));
+  if (lost.length > 0 && site.settings.versions[0] >= SINCE.safeDeploys)
+    return `keepsDeadLetters: [${lost}] are not listed`;
   if (failing.length > 0) model.reached.add("work that fails is listed");
   return null;
 }

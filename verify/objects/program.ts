@@ -96,6 +96,8 @@ export interface Observer {
   isLogged(): boolean;
   /** Called after the steps. It throws if the command is stopped. */
   onCommand(invocation: Invocation): void;
+  /** A query has got a state that its release does not expect. */
+  onWrongShape?(text: string): void;
   onEffect(name: string, context: EffectContext): Promise<void>;
 }
 
@@ -188,11 +190,11 @@ function typeOf(type: TypeName, edition: Edition, observer: Observer) {
     initial: initialIn(release),
     commands: Object.fromEntries([...commandsIn(release), REFUND].map((name) => [name, commandOf(name)])),
     queries: {
-      state: (state, _: undefined, { version }): Answer & { readonly edition: string } => ({
-        state: copyOf(state),
-        version,
-        edition: edition.name,
-      }),
+      state(state, _: undefined, { version }): Answer & { readonly edition: string } {
+        if (state.shape !== versionIn(release))
+          observer.onWrongShape?.(`a query of release ${release} gets the shape ${state.shape}`);
+        return { state: copyOf(state), version, edition: edition.name };
+      },
     },
     effects: { send: observer.onEffect },
     migrations: Object.fromEntries(

@@ -46,8 +46,10 @@ export class Readers {
       const answer = await running.node.objects[type]!.get(key).queries.state(undefined, options);
       const position = history.find(`linearizable: a query with ${JSON.stringify(options)}`, answer, least);
       if (ageMs === 0) history.see(position, log.now);
+      const isForwarded = answer.version > versionIn(running.release);
+      if (isForwarded) model.reached.add("a query of an older program is answered by a newer one");
       demand(
-        this.#cluster.isRouted || answer.edition === running.edition,
+        this.#cluster.isRouted || isForwarded || answer.edition === running.edition,
         () => `ownProgram: ${answer.edition} answers a query on ${running.edition}`,
       );
     } catch (error) {

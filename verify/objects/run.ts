@@ -2,11 +2,12 @@
 // message must run, and every node must show the states of the model.
 import { SINCE } from "../../src/base/protocol-versions.js";
 import { Callers } from "./callers.js";
+import { developCarelessly } from "./careless/developer.js";
 import { Causes } from "./causes.js";
 import { Cluster } from "./cluster.js";
 import { FAULTS_MS, injectFault, replaceNode, setWrongYear, upgradeSynod } from "./faults.js";
 import { describeWork } from "./model.js";
-import { cancelSome, checkPendingWork } from "./pending-work.js";
+import { cancelSome, checkPendingWork, retrySetAside } from "./pending-work.js";
 import { KEYS, typesIn } from "./program.js";
 import { Readers } from "./readers.js";
 import { drawFirstRelease, drawReleases, finishReleases, rollOut } from "./releases.js";
@@ -72,8 +73,10 @@ async function play(cluster: Cluster): Promise<void> {
     ...Array.from({ length: 1 + dice.below(7) }, () => injectFault(cluster)),
   ]);
   log.tell("-", "the faults end");
+  retrySetAside(cluster).catch(log.fail);
   await finishReleases(cluster, releases, { callers, causes });
   await checkAtRest(cluster, readers);
+  if (dice.chance(0.5)) await developCarelessly(cluster);
   const trial = dice.weighted({ none: 8, slow: 1, endless: size >= 3 ? 1 : 0 });
   if (trial === "none" || !cluster.hasOnlyOutcomes) return;
   log.tell("-", `trial: ${trial}`);

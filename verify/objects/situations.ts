@@ -46,6 +46,15 @@ const COMMON = [
   "an endless command is refused",
   "an endless command freezes a node",
   "calls go on after an endless one",
+  "a leader puts its migrations in force early",
+  "a field is renamed under load",
+  "a migration that is merged late is refused",
+  "a dead letter is retried after a rollback",
+  "a refusal is forgotten when its effect fails",
+  "a command that kills leaders is set aside",
+  "work that was set aside is retried",
+  "a type is deleted, and its name is used again",
+  "a query of an older program is answered by a newer one",
 ] as const;
 
 export const SITUATIONS = [

@@ -27,7 +27,8 @@ export async function injectSlowCommand(cluster: Cluster, callers: Callers): Pro
 /** In a cluster at rest. */
 export async function slowCallIsAnswered(cluster: Cluster, callers: Callers): Promise<void> {
   const { dice } = cluster.site;
-  const call = callers.drawSlow(dice.pick(KEYS), { ms: dice.pick(SLOW_MS), until: FOR_EVER }, "call");
+  // The usual command may have been endless a moment ago, and would then get only the short limit.
+  const call = callers.drawSlow(dice.pick(KEYS), { ms: dice.pick(SLOW_MS), until: FOR_EVER }, "call", "one");
   const isAnswered = await callers.send(dice.pick(cluster.serving), call, { isPatient: true });
   demand(isAnswered, () => `slowTakesEffect: action ${call.action.id} gets no answer`);
 }

@@ -1,7 +1,7 @@
 // One run: random writes, reads and commits on the database of one copy of objects, and on a map. It begins without
 // packs, as a file of Synod 0.4.0 does, and ends with a flipped bit, which must give an error or no wrong answer.
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isNoSpace } from "../../src/base/no-space.js";
@@ -21,6 +21,8 @@ export const SITUATIONS = [
   "a power failure loses a commit that has cleaned",
   "a commit that has cleaned survives a power failure",
   "an object from before the packs is read beside packed ones",
+  "the file shrinks",
+  "the disk is full while space is reclaimed",
   "a flipped bit is found",
 ] as const;
 type Situation = (typeof SITUATIONS)[number];
@@ -97,6 +99,7 @@ class Run {
       const busy = this.#ids.slice(0, dice.pick([2, 10, ALL]));
       const deletions = dice.pick([0, 0.1, 0.1, 0.9]);
       for (let left = dice.pick([1, 5, 40]); left > 0; left -= 1) this.#step(dice.pick(busy), deletions);
+      if (dice.chance(0.2)) this.#reclaim();
       const ending = dice.weighted({ commit: 6, full: 2, power: 2 });
       if (ending === "power") this.#losePower();
       else this.#commit(ending === "full" ? dice.below(dice.pick([5, 50])) : Number.POSITIVE_INFINITY);
@@ -140,6 +143,35 @@ class Run {
     }
     this.#statementsLeft = Number.POSITIVE_INFINITY;
     this.#checkSize(this.#committed.number !== number);
+  }
+
+  /** It must neither save nor lose what is not committed. */
+  #reclaim(): void {
+    const dice = this.#dice;
+    const { database } = this.#store;
+    const { size } = statSync(this.#path);
+    try {
+      for (let steps = 0; database.hasSpaceToReclaim(true); steps += 1) {
+        assert.ok(steps < ALL, "reclaiming ends");
+        if (dice.chance(0.1)) this.#statementsLeft = dice.below(20);
+        database.reclaim(true, () => {});
+        this.#statementsLeft = Number.POSITIVE_INFINITY;
+      }
+    } catch (error) {
+      if (!isNoSpace(error)) throw error;
+      this.#rollbacks += 1;
+      this.reached.add("the disk is full while space is reclaimed");
+    }
+    this.#statementsLeft = Number.POSITIVE_INFINITY;
+    if (statSync(this.#path).size < size) this.reached.add("the file shrinks");
+    if (dice.chance(0.7)) return;
+    const image = imageOf(this.#path);
+    this.close();
+    writeImage(this.#path, image);
+    this.#store = this.#open();
+    this.#model = new Map(this.#committed.model);
+    assert.equal(this.#store.database.head()?.[0] ?? 0, this.#committed.number, "the last commit");
+    this.#compareAll();
   }
 
   #losePower(): void {

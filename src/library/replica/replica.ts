@@ -103,6 +103,8 @@ export class Replica<C, R, Q, A> {
   #tellCrashed: (error: Error) => void = () => {};
   /** Resolves when the replica had to stop by itself, with the reason; a program then ends with status 1. */
   readonly crashed: Promise<Error>;
+  /** A product replaces this if it cannot do a leader's work at times. A priority then brings no leadership here. */
+  wantsToLead = (): boolean => true;
 
   constructor(options: ReplicaOptions<C, R, Q, A>) {
     const { requestTimeoutMs } = options;
@@ -187,6 +189,7 @@ export class Replica<C, R, Q, A> {
       if (this.#stage === "starting") {
         await joining.join(() => {
           const running = new Running(joining);
+          running.wantsToLead = () => this.wantsToLead();
           this.#phase = this.#running = running;
           this.#rosterWatch = running.watchRoster(this);
           running.subscribe(() => this.waiters.wake());
@@ -583,6 +586,16 @@ export class Replica<C, R, Q, A> {
     this.checkOpen();
     await transferLeadership(this, this.#running, to);
     if (to !== this.options.id) void this.#running!.preferred.tellChosen();
+  }
+
+  /** Like `transferLeadership`, but not an operator's choice, so priorities still count afterwards. */
+  handOverTo(to: ReplicaId): Promise<void> {
+    return transferLeadership(this, this.#running, to);
+  }
+
+  /** Stops the replica, as if it had found the error itself. */
+  fail(error: Error): void {
+    this.#crash(error);
   }
 
   /** False once it is closing or has stopped. */

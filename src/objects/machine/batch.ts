@@ -22,7 +22,7 @@ export interface BatchName {
 export interface Batch extends BatchName {
   /** The id of the batch before it; null for the first, which is empty. */
   readonly after: string | null;
-  /** Of the catalog that its commands have seen. */
+  /** The `catalogRevision` that its commands have seen. */
   readonly generation: number;
   readonly effectCount: number;
   readonly writes: readonly Write[];

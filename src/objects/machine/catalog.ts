@@ -1,8 +1,7 @@
-// The catalog: what the cluster has agreed on about each type of object. Rule: the shape of the objects follows it, and
-// not the program, so that an older and a newer program see the same states during a deploy.
+// The catalog: what the cluster has agreed on about each type of object. Rule: the stored shape of the objects follows
+// it, and not the program. `shapes.ts` says which programs may run on that shape.
 import { crc32 } from "../../base/crc32.js";
 import { stateBytes } from "../../library/machine/json-state.js";
-import { MachineMismatch } from "../../library/machine/machine.js";
 
 export interface CatalogEntry {
   readonly version: number;
@@ -12,6 +11,12 @@ export interface CatalogEntry {
   readonly commands: readonly string[];
   readonly effects: readonly string[];
   readonly onceMs: number;
+  /** Set while some of the migrations are in force although not all nodes have them (O10). */
+  readonly early?: {
+    readonly migrations: readonly number[];
+    /** The version before them, which a node needs in order to start. */
+    readonly agreedVersion: number;
+  };
 }
 
 /** By the name of the type. */
@@ -20,6 +25,8 @@ export type Entries = ReadonlyMap<string, CatalogEntry>;
 export interface Catalog {
   /** How often it has changed. */
   readonly generation: number;
+  /** How often a shard's leader has changed its entries on its own, without a new generation. */
+  readonly amendments?: number;
   /** The checksum of the program's entries that came into force last. */
   readonly sum: number | null;
   readonly entries: Entries;
@@ -41,21 +48,51 @@ export function catalogAfter(old: Catalog, given: Entries): Catalog {
   const entries = new Map<string, CatalogEntry>();
   for (const [name, entry] of old.entries) entries.set(name, { ...entry, commands: [] });
   for (const [name, entry] of given) {
-    const numbers = new Set([...(old.entries.get(name)?.migrations ?? []), ...entry.migrations]);
+    const { migrations = [], early } = old.entries.get(name) ?? {};
+    const agreed = migrations.filter((number) => early?.migrations.includes(number) !== true);
+    const numbers = new Set([...agreed, ...entry.migrations]);
     entries.set(name, { ...entry, migrations: [...numbers].sort((a, b) => a - b) });
   }
-  return { generation: old.generation + 1, sum: sumOf(given), entries };
+  return { generation: old.generation + 1, sum: sumOf(given), entries: keepingEarly(entries, old.entries) };
 }
 
-/** Throws `MachineMismatch` if the cluster has a later version of a type than this program. */
-export function checkCatalog({ entries }: Catalog, own: Entries): void {
-  for (const [name, { version }] of own) {
-    const inForce = entries.get(name)?.version ?? 0;
-    if (inForce <= version) continue;
-    throw new MachineMismatch(
-      `the cluster runs version ${inForce} of ${name}, but this program has version ${version}: start the newer program here`,
-    );
+/** `entries`, with those early migrations of `old` that they lack. Objects may have had these, so they never end. */
+export function keepingEarly(entries: Entries, old: Entries): Entries {
+  const kept = new Map(entries);
+  for (const [name, entry] of entries) {
+    const before = old.get(name);
+    if (before?.early?.migrations.some((number) => !entry.migrations.includes(number)))
+      kept.set(name, withEarly(entry, before));
   }
+  return kept;
+}
+
+/** `entry`, with the migrations and the shape of `ahead` in force. Its commands stay those that all nodes have. */
+export function withEarly(entry: CatalogEntry, ahead: CatalogEntry): CatalogEntry {
+  const added = ahead.migrations.filter((number) => !entry.migrations.includes(number));
+  return {
+    ...entry,
+    version: Math.max(entry.version, shapeOf(ahead)),
+    migrations: [...entry.migrations, ...added].sort((a, b) => a - b),
+    initial: shapeOf(ahead) > shapeOf(entry) ? ahead.initial : entry.initial,
+    early: {
+      migrations: [...(entry.early?.migrations ?? []), ...added],
+      agreedVersion: agreedVersionOf(entry),
+    },
+  };
+}
+
+export function agreedVersionOf({ early, version }: CatalogEntry): number {
+  return early?.agreedVersion ?? version;
+}
+
+/** Whether no node's program has the type any more. */
+export function isRetired({ commands }: CatalogEntry): boolean {
+  return commands.length === 0;
+}
+
+export function withoutType(entries: Entries, type: string): Entries {
+  return new Map([...entries].filter(([name]) => name !== type));
 }
 
 /** Whether the catalog lets nodes propose this command. */

@@ -3,6 +3,8 @@ import { unreachable } from "../../base/assert.js";
 import { stateIn } from "../../library/machine/json-state.js";
 import {
   contentOf,
+  DEAD_PREFIX,
+  type DeadLetter,
   FAILURE_PREFIX,
   type Failure,
   failureIdOf,
@@ -27,7 +29,7 @@ const EXAMPLES = 5;
 const SEARCHED_OBJECTS = 2048;
 
 /** The lists in which work waits. */
-export type WorkList = "alarms" | "effects" | QueueTable | "failures";
+export type WorkList = "alarms" | "effects" | QueueTable | "failures" | "dead";
 
 /** Where a page has ended. Only a message has a number. */
 export interface Bookmark {
@@ -82,6 +84,8 @@ function workIn(store: ObjectStore, list: WorkList, after: Bookmark): Iterable<F
       return queuedIn(store, list, after);
     case "failures":
       return failuresIn(store, after);
+    case "dead":
+      return deadLettersIn(store, after);
     default:
       return unreachable(list);
   }
@@ -123,6 +127,15 @@ function* failuresIn(store: ObjectStore, after: Bookmark): Generator<Found> {
   }
 }
 
+function* deadLettersIn(store: ObjectStore, after: Bookmark): Generator<Found> {
+  for (const { id, bytes } of store.database.notes.sizes(DEAD_PREFIX, after.id, PAGE.items)) {
+    const letter = noteOf<DeadLetter>(store, id);
+    const items =
+      letter === null ? [] : [{ ...messageWork(store, letter.message), failures: 1, error: letter.error }];
+    yield { items, bytes, bookmark: { ...START, id } };
+  }
+}
+
 function failingWork(store: ObjectStore, { kind, object, id }: Failure): PendingWork[] {
   if (kind === "effect") return effectWork(store, id);
   if (kind === "alarm") {
@@ -134,8 +147,8 @@ function failingWork(store: ObjectStore, { kind, object, id }: Failure): Pending
 }
 
 function named(store: ObjectStore, kind: WorkKind, object: string, id: string) {
-  const error = noteOf<Failure>(store, failureIdOf({ kind, object, id }))?.error ?? null;
-  return { kind, type: typeIn(object), key: keyIn(object), id, error };
+  const { error = null, isSetAside } = noteOf<Failure>(store, failureIdOf({ kind, object, id })) ?? {};
+  return { kind, type: typeIn(object), key: keyIn(object), id, error, ...(isSetAside && { isSetAside }) };
 }
 
 function alarmWork(
@@ -160,7 +173,7 @@ function messageWork(store: ObjectStore, { id, from, to, command, argument, sent
   return { ...work, name: command, argument, at: sentAt, failures, from: sender };
 }
 
-/** Apart from counting the failures, it reads few rows, however much is waiting. */
+/** Apart from counting the failures and the dead letters, it reads few rows, however much is waiting. */
 export function backlogOf({ store }: Objects): Backlog {
   const { objects, effects, messages, notes } = store.database;
   const of = (kind: WorkKind, pending: number, oldestAt: () => number | undefined): WorkBacklog =>
@@ -172,11 +185,13 @@ export function backlogOf({ store }: Objects): Backlog {
     const work = failure === null ? [] : failingWork(store, failure);
     return work.map(({ argument: _, ...rest }) => rest);
   });
+  const deadLetters = notes.countIds(DEAD_PREFIX);
   return {
     alarms: of("alarm", store.count("objects"), () => objects.nextDue(1)[0]?.due),
     effects: of("effect", store.count("effects"), () => effects.ids("", "", 1).map(timeInId)[0]),
     messages: of("message", store.count("messages"), () => messages.nextDue(1)[0]?.due),
     failing: examples,
+    ...(deadLetters > 0 && { deadLetters }),
   };
 }
 

@@ -41,7 +41,8 @@ type Undeclared = any;
 
 export interface SendOptions<Command extends string = string> {
   /**
-   * A command of the sender, which gets a `Refusal` if the receiver throws. Without it, a `fault` reports that.
+   * A command of the sender, which gets a `Refusal` if the receiver throws. Without it, the message is then kept as a
+   * dead letter.
    */
   readonly onRefused?: Command | undefined;
 }
@@ -104,7 +105,10 @@ export interface JsonObject<State, Commands extends AnyFunctions, Queries extend
    * Raising it keeps older programs from starting, once all nodes have it. Default: that of the last migration, or 1.
    */
   readonly version?: number | undefined;
-  /** Bring an older state to the shape of a version, when the object is next used: `{ 2: (state) => ... }`. */
+  /**
+   * Change an older state in place to the shape of a version, when the object is next used:
+   * `{ 2: (state) => { ... } }`.
+   */
   readonly migrations?:
     | Readonly<Record<number, (state: State, context: { readonly key: string }) => void>>
     | undefined;

@@ -25,6 +25,7 @@ export interface LogArguments {
   effectFailed: readonly [id: string, time: number];
   define: readonly [generation: number, entries: Entries];
   adopt: Catalog;
+  amend: readonly [revision: number, entries: Entries];
 }
 
 export type LogName = keyof LogArguments;
@@ -54,6 +55,8 @@ export function logCommandOf(operation: Operation): LogCommand {
       return { effectFailed: [operation.failed.id, operation.failed.time] };
     case "define":
       return { define: [operation.definition.generation, operation.definition.entries] };
+    case "amend":
+      return { amend: [operation.amendment.revision, operation.amendment.entries] };
     case "adopt":
       return { adopt: operation.catalog };
     default:
@@ -73,6 +76,7 @@ export const OPERATION_IN: { readonly [Name in LogName]: (argument: LogArguments
   effectDone: (id) => ({ kind: "effectDone", id }),
   effectFailed: ([id, time]) => ({ kind: "effectFailed", failed: { id, time } }),
   define: ([generation, entries]) => ({ kind: "define", definition: { generation, entries } }),
+  amend: ([revision, entries]) => ({ kind: "amend", amendment: { revision, entries } }),
   adopt: (catalog) => ({ kind: "adopt", catalog }),
 };
 

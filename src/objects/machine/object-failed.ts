@@ -11,6 +11,12 @@ const NEXT = {
   MESSAGE_REFUSED: "it is dropped, because it was sent without onRefused",
 };
 
+/** What becomes of the work instead, once all nodes run Synod 0.6.0. */
+export const KEPT_AS_DEAD_LETTER =
+  "it was sent without onRefused, so it is kept as a dead letter: see pending({ dead: true }), and retry";
+export const SET_ASIDE =
+  "it is set aside: correct the program, find it with pending({ failing: true }), and call retry";
+
 /**
  * A migration, an alarm, an effect or a message of one object has failed with `cause`. This is the `error` of a `fault`
  * event. Calls of an object whose migration fails also reject with it, and have no effect.
@@ -21,9 +27,15 @@ export class ObjectFailed extends Error {
   readonly type: string;
   readonly key: string;
 
-  constructor(code: ObjectFailed["code"], id: string, what: string, cause: unknown) {
+  constructor(
+    code: ObjectFailed["code"],
+    id: string,
+    what: string,
+    cause: unknown,
+    next: string = NEXT[code],
+  ) {
     const relation = code === "MESSAGE_FAILED" || code === "MESSAGE_REFUSED" ? "to" : "of";
-    super(`${what} ${relation} ${describeId(id)} has failed (${messageOf(cause)}): ${NEXT[code]}`, { cause });
+    super(`${what} ${relation} ${describeId(id)} has failed (${messageOf(cause)}): ${next}`, { cause });
     this.code = code;
     this.type = typeIn(id);
     this.key = keyIn(id);

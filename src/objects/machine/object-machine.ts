@@ -48,6 +48,7 @@ const COMMANDS = {
   effectFailed: executing("effectFailed"),
   define: executing("define"),
   adopt: executing("adopt"),
+  amend: executing("amend"),
 };
 
 const QUERIES = {
@@ -125,6 +126,7 @@ function digestOf(
 ): number {
   const numbers = [store.digest >>> 0, catalog.sum ?? 0, effectCount];
   if (lastBatch !== null) numbers.push(crc32(encodeUtf8(lastBatch.id)));
+  if (catalog.amendments !== undefined) numbers.push(catalog.amendments);
   return numbers.reduce(mixNumber, sessions.mixInto(crc32(progress)));
 }
 

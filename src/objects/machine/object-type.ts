@@ -4,6 +4,7 @@ import { checkFunctions } from "../../library/machine/json-options.js";
 import { checkData, treeOf } from "../../library/machine/json-value.js";
 import { isReservedName, NamedMethods } from "../../library/machine/named-calls.js";
 import { isPlain } from "../../library/machine/plain.js";
+import { checkSynchronous } from "../../library/machine/synchronous.js";
 import { versionsOf } from "../../library/machine/versions.js";
 import { shown } from "../../library/node/option-values.js";
 import { limitedBytes } from "../store/records.js";
@@ -12,6 +13,10 @@ import type { CatalogEntry } from "./catalog.js";
 const OPTIONS = ["initial", "commands", "queries", "effects", "version", "migrations", "onceMs", "grows"];
 const DAY_MS = 86_400_000;
 const MOST_ONCE_MS = 36_500 * DAY_MS;
+
+/** For a command that is async. */
+export const USE_AN_EFFECT =
+  "a command must be done when it returns, so put asynchronous work into an effect";
 
 type Functions = Readonly<Record<string, (...given: unknown[]) => unknown>>;
 
@@ -52,6 +57,10 @@ export class ObjectType {
       );
     if (grows !== undefined && typeof grows !== "function")
       throw new TypeError("grows must be a function: (command) => whether it may make the state larger");
+    for (const [command, method] of Object.entries(commands))
+      checkSynchronous(`commands.${command}`, method, USE_AN_EFFECT);
+    for (const [number, migration] of Object.entries(migrations ?? {}))
+      checkSynchronous(`migrations[${number}]`, migration, "it must have changed the state when it returns");
     const { version, numbers } = versionsOf(given);
     this.name = name;
     this.commands = new NamedMethods("command", commands, name);

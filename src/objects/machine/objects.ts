@@ -6,18 +6,25 @@ import { assert } from "../../base/assert.js";
 import { crc32 } from "../../base/crc32.js";
 import { StateClosed } from "../../library/machine/machine.js";
 import type { CommandContext } from "../../library/machine/named-functions.js";
-import { Recording } from "../../library/machine/recording/recording.js";
 import { withDelta } from "../store/delta.js";
 import type { ObjectStore } from "../store/store.js";
 import { applyWrite, type Batch, type BatchName, type Ending, type Rerun } from "./batch.js";
 import { CallSessions } from "./call-sessions.js";
-import { type Catalog, catalogAfter, checkCatalog, EMPTY_CATALOG, type Entries, sumOf } from "./catalog.js";
+import { type Catalog, catalogAfter, EMPTY_CATALOG, type Entries, keepingEarly, sumOf } from "./catalog.js";
 import { Draft } from "./draft.js";
+import { ObjectRecording } from "./object-recording.js";
 import type { Types } from "./object-type.js";
-import { type Definition, isMark, type LoggedOperation, type Operation } from "./operations.js";
+import {
+  type Amendment,
+  type Definition,
+  isMark,
+  type LoggedOperation,
+  type Operation,
+} from "./operations.js";
 import { runLogged } from "./run/logged.js";
 import type { Place, Program } from "./run/run.js";
 import { perform } from "./run/tasks.js";
+import { checkVersions, type Fit, fitOf, fitOfType } from "./shapes.js";
 import type { Fullness } from "./tasks.js";
 import { NODE_STOPWATCH, type Stopwatch } from "./time-limit.js";
 
@@ -48,7 +55,9 @@ export class Objects implements Program {
   // What only this copy has.
   /** Null unless the database is open. */
   openStore: ObjectStore | null = null;
-  recording = new Recording();
+  /** Whether all members know `SINCE.safeDeploys`, as far as this copy has executed its log. */
+  knowsSafeDeploys = false;
+  recording = new ObjectRecording((id) => this.onLateUse(id, "a change of the state"));
   readonly fullInboxes = new Map<string, Fullness>();
   /** Grows whenever the state may have changed in any way. */
   changes = 0;
@@ -58,6 +67,11 @@ export class Objects implements Program {
   onEnding: (batch: string, ending: Ending) => void = () => {};
   /** This copy of the object differs from the leader's, so that a change cannot be applied to it. */
   onMissedWrite: (id: string) => void = () => {};
+  /** The program has done `what` after its function had returned. `id` is null if the object is not known. */
+  onLateUse: (id: string | null, what: string) => void = () => {};
+  /** One step of giving space back to the disk. Returns whether it has done anything. Set by `SavedObjects`. */
+  reclaim: (isDiskFull: boolean) => boolean = () => false;
+  #compared: { readonly catalog: Catalog; readonly fit: Fit } = { catalog: EMPTY_CATALOG, fit: "fits" };
   /** A simulation replaces these two, to have no real time limits, and to see what the leader does. */
   stopwatch: Stopwatch = NODE_STOPWATCH;
   perform = perform;
@@ -73,12 +87,35 @@ export class Objects implements Program {
     return this.catalog.sum === this.ownSum;
   }
 
+  /** Grows with every change of the catalog. */
+  get catalogRevision(): number {
+    return this.catalog.generation + (this.catalog.amendments ?? 0);
+  }
+
+  get fit(): Fit {
+    const { catalog } = this;
+    if (this.#compared.catalog !== catalog)
+      this.#compared = { catalog, fit: fitOf(catalog.entries, this.ownEntries) };
+    return this.#compared.fit;
+  }
+
+  fitOf(type: string): Fit {
+    return this.fit === "fits"
+      ? "fits"
+      : fitOfType(this.catalog.entries.get(type), this.ownEntries.get(type));
+  }
+
+  /** Whether this program may do the leader's work (O10). Beside Synod 0.5.0, one that is ahead has no other choice. */
+  get mayLead(): boolean {
+    return this.fit === "fits" || (this.fit === "ahead" && !this.knowsSafeDeploys);
+  }
+
   get store(): ObjectStore {
     if (this.openStore === null) throw new StateClosed("the database of the objects is not open");
     return this.openStore;
   }
 
-  /** Returns what the proposer gets: for a batch, whether it was applied. */
+  /** Returns what the proposer gets: for a batch or an amendment, whether it was applied. */
   execute(operation: Operation, context: CommandContext): unknown {
     if (isMark(operation)) return undefined;
     this.changes += 1;
@@ -89,6 +126,8 @@ export class Objects implements Program {
         return this.#define(operation.definition);
       case "adopt":
         return this.#adopt(operation.catalog);
+      case "amend":
+        return this.#amend(operation.amendment);
       default:
         return this.#runAndApply(operation, context);
     }
@@ -96,7 +135,7 @@ export class Objects implements Program {
 
   #apply(batch: Batch, now: number): boolean {
     const { id, after, generation, isReservation, writes, endings, slow } = batch;
-    if (after !== (this.lastBatch?.id ?? null) || generation !== this.catalog.generation) return false;
+    if (after !== (this.lastBatch?.id ?? null) || generation !== this.catalogRevision) return false;
     assert(after !== null || writes.length + endings.length === 0, "the first batch is empty (O3)");
     const { store } = this;
     for (const ending of endings) {
@@ -125,6 +164,7 @@ export class Objects implements Program {
 
   #runAndApply(operation: LoggedOperation, { now, random }: CommandContext): unknown {
     if (this.lastBatch !== null) throw new Superseded();
+    checkVersions(this.catalog.entries, this.ownEntries);
     const { store } = this;
     const draft = new Draft(store, this.sessions, this.effectCount);
     try {
@@ -142,13 +182,27 @@ export class Objects implements Program {
   }
 
   #define({ generation, entries }: Definition): void {
-    if (generation === this.catalog.generation) this.#adopt(catalogAfter(this.catalog, entries));
+    if (generation === this.catalogRevision) this.#adopt(catalogAfter(this.catalog, entries));
   }
 
   /** With shards, the placement group decides on the catalog. */
   #adopt(catalog: Catalog): void {
     if (catalog.generation <= this.catalog.generation) return;
-    checkCatalog(catalog, this.ownEntries);
+    const { amendments, entries } = this.catalog;
+    this.#use({
+      ...catalog,
+      entries: keepingEarly(catalog.entries, entries),
+      ...(amendments && { amendments }),
+    });
+  }
+
+  #amend({ revision, entries }: Amendment): boolean {
+    if (revision !== this.catalogRevision) return false;
+    this.#use({ ...this.catalog, entries, amendments: (this.catalog.amendments ?? 0) + 1 });
+    return true;
+  }
+
+  #use(catalog: Catalog): void {
     this.catalog = catalog;
     this.onChange(null);
   }

@@ -46,8 +46,15 @@ export interface Migrated {
 
 /** A program's types of objects, to be put in force. */
 export interface Definition {
-  /** Of the catalog that the leader knew, so that a delayed command undoes no later one. */
+  /** `Objects.catalogRevision` as the leader knew it, so that a delayed command undoes no later one. */
   readonly generation: number;
+  readonly entries: Entries;
+}
+
+/** A change that the leader makes to its own shard's catalog. */
+export interface Amendment {
+  /** `Objects.catalogRevision` as the leader knew it, so that a delayed command undoes no later one. */
+  readonly revision: number;
   readonly entries: Entries;
 }
 
@@ -72,4 +79,5 @@ export type Operation =
   | LoggedOperation
   | { readonly kind: "outcomes"; readonly batch: Batch }
   | { readonly kind: "define"; readonly definition: Definition }
+  | { readonly kind: "amend"; readonly amendment: Amendment }
   | { readonly kind: "adopt"; readonly catalog: Catalog };

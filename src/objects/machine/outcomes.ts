@@ -71,6 +71,10 @@ export function unpack(packed: Packed, wrap?: (refusal: Error) => Error): unknow
   throw wrap?.(refusal) ?? refusal;
 }
 
+export function isRefusal(record: Uint8Array): boolean {
+  return (stateIn(record) as Outcome)[0];
+}
+
 /** The inverse of `refusalRecord`. */
 export function refusalIn(record: Uint8Array): Error {
   const [, fields] = stateIn(record) as Outcome;

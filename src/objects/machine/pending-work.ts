@@ -19,6 +19,8 @@ export interface PendingWork {
   readonly error: string | null;
   /** The sender of a message. */
   readonly from: { readonly type: string; readonly key: string } | null;
+  /** Set if it has hit the time limit, or leaders have died while they ran it. Only `retry` runs it again. */
+  readonly isSetAside?: true;
 }
 
 export type FailingWork = Omit<PendingWork, "argument">;
@@ -36,6 +38,8 @@ export interface Backlog {
   readonly alarms: WorkBacklog;
   readonly effects: WorkBacklog;
   readonly messages: WorkBacklog;
+  /** How many `pending({ dead: true })` lists. It is missing if there are none. */
+  readonly deadLetters?: number;
   /** A few of those that fail. `pending({ failing: true })` lists all. */
   readonly failing: readonly FailingWork[];
 }
@@ -55,7 +59,7 @@ const MOST_EXAMPLES = 10;
 
 /** Of several shards. */
 export function totalBacklog(backlogs: readonly Backlog[]): Backlog {
-  const total = (kind: Exclude<keyof Backlog, "failing">): WorkBacklog => {
+  const total = (kind: `${PendingWork["kind"]}s`): WorkBacklog => {
     const parts = backlogs.map((backlog) => backlog[kind]);
     const times = parts.flatMap(({ oldestAt }) => oldestAt ?? []);
     return {
@@ -65,5 +69,12 @@ export function totalBacklog(backlogs: readonly Backlog[]): Backlog {
     };
   };
   const failing = backlogs.flatMap((backlog) => backlog.failing).slice(0, MOST_EXAMPLES);
-  return { alarms: total("alarms"), effects: total("effects"), messages: total("messages"), failing };
+  const deadLetters = backlogs.reduce((sum, backlog) => sum + (backlog.deadLetters ?? 0), 0);
+  return {
+    alarms: total("alarms"),
+    effects: total("effects"),
+    messages: total("messages"),
+    failing,
+    ...(deadLetters > 0 && { deadLetters }),
+  };
 }

@@ -1,4 +1,4 @@
-// Reads one object. If it is outdated, a copy is migrated, and the state stays as it is.
+// Reads one object. If its shape is older than the program expects, a copy is migrated, and the state stays as it is.
 import { assert } from "../../base/assert.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import type { QueryContext } from "../../library/machine/named-functions.js";
@@ -9,6 +9,7 @@ import type { ObjectQueryContext } from "./json-object.js";
 import type { Objects } from "./objects.js";
 import type { Migrated } from "./operations.js";
 import { migratedCopy } from "./run/migrations.js";
+import { entryExpectedBy, ProgramBehind } from "./shapes.js";
 
 /** A program's query of one object. */
 export interface Question {
@@ -27,15 +28,30 @@ export interface Page {
 export function answer(objects: Objects, { id, query, argument }: Question, { now }: QueryContext): unknown {
   const method = objects.types.get(typeIn(id))?.queries.get(query);
   assert(method !== undefined, "only queries of this program are asked");
-  const context: ObjectQueryContext = { key: keyIn(id), now, version: entryOf(objects, id).version };
-  return objects.recording.read(stateOf(objects, id), (view) =>
+  const entry = expectedEntryOf(objects, id);
+  const context: ObjectQueryContext = { key: keyIn(id), now, version: entry.version };
+  return objects.recording.readFrom(id, stateOf(objects, id, objects.store, entry), (view) =>
     method(view as never, argument as never, context as never),
   );
 }
 
-/** It may be the cached state itself. Throws `ObjectFailed`. */
-export function stateOf(objects: Objects, id: string, rows: Rows = objects.store): object {
+/** Throws `ProgramBehind`. */
+function expectedEntryOf(objects: Objects, id: string): CatalogEntry {
+  const type = typeIn(id);
+  const fit = objects.fitOf(type);
+  if (fit === "behind")
+    throw new ProgramBehind(`the objects of ${type} need a newer program: start that on more nodes`);
   const entry = entryOf(objects, id);
+  return fit === "fits" ? entry : entryExpectedBy(objects.ownEntries.get(type) ?? entry, entry);
+}
+
+/** In the shape of `entry`. It may be the cached state itself. Throws `ObjectFailed`. */
+export function stateOf(
+  objects: Objects,
+  id: string,
+  rows: Rows = objects.store,
+  entry = entryOf(objects, id),
+): object {
   const object = rows.get(id);
   if (object === null) return stateIn(entry.initial) as object;
   return object.shape < shapeOf(entry) ? migratedCopy(objects, entry, id, object) : object.state;

@@ -3,18 +3,22 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../base/assert.js";
 import type { CancelSignal } from "../../base/cancel.js";
+import { isNoSpace, noSpace } from "../../base/no-space.js";
+import { SINCE } from "../../base/protocol-versions.js";
+import { messageOf } from "../../base/thrown.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import type { DurableState, ScrubStep, StatePlace } from "../../library/machine/machine.js";
 import { decodeProgress } from "../../library/machine/progress.js";
 import { DatabaseFiles } from "../../sqlite/database-files.js";
-import type { SqliteDriver } from "../../sqlite/driver.js";
+import { localErrorOf, type SqliteDriver } from "../../sqlite/driver.js";
 import { ObjectDatabase } from "../store/database.js";
 import { ObjectStore } from "../store/store.js";
 import type { BatchName } from "./batch.js";
 import type { SavedSessions } from "./call-sessions.js";
-import { type Catalog, checkCatalog, EMPTY_CATALOG } from "./catalog.js";
+import { type Catalog, EMPTY_CATALOG } from "./catalog.js";
 import { type BackupCaveats, restoredWith } from "./caveats.js";
 import type { Objects } from "./objects.js";
+import { checkProgram, checkVersions } from "./shapes.js";
 
 /** The folder of the database, in the data directory of a replica. */
 export const OBJECTS_NAME = "objects";
@@ -90,20 +94,60 @@ export class SavedObjects implements DurableState {
 
   async openIn(place: StatePlace): Promise<void> {
     const [files, opened] = await DatabaseFiles.open(place, OBJECTS_NAME, (path) =>
-      this.#open(path, place.mustSync),
+      // With shards, the placement group has the catalog that decides.
+      this.#open(path, place.mustSync, this.#objects.place.shards === 1 ? checkVersions : undefined),
     );
     this.#openFiles = files;
     this.#tell = place.tell;
     this.#use(opened);
+    if (!opened.database.canShrink) await this.#makeShrinkable(opened.database);
+    this.#objects.reclaim = (isDiskFull) => this.#reclaim(isDiskFull);
   }
 
-  #open(path: string, mustSync: boolean): Opened {
+  /** Rewrites a file of Synod 0.5.0 or earlier, which still reads the result. If that fails, the old file stays. */
+  async #makeShrinkable(database: ObjectDatabase): Promise<void> {
+    const files = this.#files;
+    const { mustSync, folder } = files;
+    try {
+      // Filling the disk would stop the logs of the other shards.
+      if (folder.room() < 2 * database.usedBytes) throw noSpace("the disk has too little space for a copy");
+      await files.replace((path) => database.copyInto(path), {
+        check: (path) => this.#open(path, mustSync).close(),
+        switchTo: (path) => this.#use(this.#open(path, mustSync)),
+      });
+    } catch (error) {
+      if (!isNoSpace(error) && localErrorOf(error) === null) throw error;
+      this.#tell(
+        `${folder.current} cannot give space back to its disk until it is rewritten, which has failed (${messageOf(error)}): the next start tries again`,
+      );
+    }
+  }
+
+  #reclaim(isDiskFull: boolean): boolean {
+    const files = this.#files;
+    const { database } = this.#objects.store;
+    if (files.isInUse || !database.hasSpaceToReclaim(isDiskFull)) return false;
+    try {
+      files.commit((onLogged) => database.reclaim(isDiskFull, onLogged));
+      return true;
+    } catch (error) {
+      // The replica reports a full disk, and nothing is lost.
+      if (isNoSpace(error)) return false;
+      throw error;
+    }
+  }
+
+  useProtocol(protocolVersion: number): void {
+    this.#objects.knowsSafeDeploys = protocolVersion >= SINCE.safeDeploys;
+  }
+
+  #open(path: string, mustSync: boolean, check?: typeof checkProgram): Opened {
     const { driver, share } = this.#options;
     const database = new ObjectDatabase(driver, path, mustSync, { sharers: share.copies });
     try {
       const record = database.head();
       const head = record === null ? EMPTY : (stateIn(record) as Head);
-      checkCatalog(head.catalog, this.#objects.ownEntries);
+      check?.(head.catalog.entries, this.#objects.ownEntries);
       return { database, head, close: () => database.close() };
     } catch (error) {
       database.close();
@@ -164,7 +208,7 @@ export class SavedObjects implements DurableState {
   async restore(chunks: AsyncIterable<Uint8Array>, isOfThisCluster: boolean): Promise<void> {
     const { mustSync } = this.#files;
     await this.#files.replace(chunks, {
-      check: (path) => this.#open(path, mustSync).close(),
+      check: (path) => this.#open(path, mustSync, isOfThisCluster ? undefined : checkProgram).close(),
       switchTo: (path) => this.#use(this.#open(path, mustSync)),
     });
     if (!isOfThisCluster) {
@@ -177,8 +221,9 @@ export class SavedObjects implements DurableState {
 
   checkSnapshot(chunks: AsyncIterable<Uint8Array>, signal: CancelSignal): Promise<void> {
     return this.#files.checkSnapshot(chunks, async (path) => {
-      const copy = new ObjectDatabase(this.#options.driver, path, false);
+      const copy = new ObjectDatabase(this.#options.driver, path, false, { loadsLater: true });
       try {
+        for (const _ of copy.load()) await nextTurn();
         while (!signal.aborted) {
           const until = performance.now() + CHECK_MS;
           if (copy.scrub(() => performance.now() >= until).isEnd) return null;

@@ -2,7 +2,7 @@
 // Those that nodes send each other are a released format, with the names of their fields.
 import type { Queue, WorkKind } from "../store/message-records.js";
 import type { Ticket } from "./call-sessions.js";
-import type { DueAlarm, FailedEffect } from "./operations.js";
+import type { Call, DueAlarm, FailedEffect } from "./operations.js";
 import type { Packed } from "./outcomes.js";
 
 /** What a command has returned or thrown, as it is. */
@@ -64,8 +64,29 @@ export type RemoteTask =
   | { readonly kind: "accept"; readonly parcel: Parcel }
   /** Its result says whether there was such work. */
   | { readonly kind: "cancel"; readonly work: WorkName }
-  /** Deletes some objects of a type. Its result says whether it has found any. */
-  | { readonly kind: "purge"; readonly type: string };
+  /** Deletes some objects of a type. Its result says if there were any. */
+  | { readonly kind: "purge"; readonly type: string }
+  // The rest needs protocol version 8.
+  /** Makes failing work or a dead letter due now. Its result says whether there was such work. */
+  | { readonly kind: "retry"; readonly work: WorkName }
+  /** Its result says whether a refusal was kept for that call. */
+  | { readonly kind: "forgetRefusal"; readonly call: Omit<Call, "argument"> }
+  /** The leader that has begun this effect has survived it. */
+  | { readonly kind: "effectSurvived"; readonly id: string }
+  /** Takes `onRefused` from some messages in an inbox that a type has sent. Its result says whether it has found any. */
+  | { readonly kind: "orphan"; readonly type: string; readonly inbox: string };
+
+/** An object's alarms, or its inbox. */
+export interface WorkSource {
+  readonly kind: "alarm" | "message";
+  readonly object: string;
+}
+
+/** Takes a type that has been purged out of a shard's catalog. Any copy can do that, without a batch. */
+export interface ForgetType {
+  readonly kind: "forgetType";
+  readonly type: string;
+}
 
 export type Task =
   | CallTask
@@ -74,6 +95,11 @@ export type Task =
   | { readonly kind: "alarm"; readonly due: DueAlarm }
   /** Runs the object's first message, unless that has failed more than `failures` times. */
   | { readonly kind: "receive"; readonly id: string; readonly failures: number }
+  /** See `run/attempts.ts`. The result of the first is a `Verdict`. */
+  | { readonly kind: "beginAttempt" | "endAttempt"; readonly source: WorkSource }
+  /** Its result is the `ObjectFailed` to report if the effect is set aside, or null. */
+  | { readonly kind: "beginEffect"; readonly id: string }
+  | { readonly kind: "dropNote"; readonly id: string }
   | { readonly kind: "effectDone"; readonly id: string }
   | { readonly kind: "effectFailed"; readonly failed: FailedEffect; readonly error: string }
   /** The shard at the other end has the channel's messages up to that number. */

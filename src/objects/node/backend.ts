@@ -1,11 +1,12 @@
 // Where the objects are: in this node's replica, or in shards.
 import type { CancelSignal } from "../../base/cancel.js";
+import type { Clock } from "../../base/clock.js";
 import type { WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import type { LogQuery } from "../machine/object-machine.js";
 import type { Call } from "../machine/operations.js";
 import type { Page, Question } from "../machine/reading.js";
-import type { RemoteTask } from "../machine/tasks.js";
+import type { ForgetType, RemoteTask } from "../machine/tasks.js";
 
 /** The reads of a Paxos group that need no program. */
 export type Inspection = Extract<
@@ -25,6 +26,10 @@ export interface Cluster {
 }
 
 export interface Backend extends Cluster {
+  readonly clock: Clock;
+  /** Whether all nodes know `SINCE.safeDeploys`. Rejects like a read with these options. */
+  knowsSafeDeploys(options?: ReadOptions): Promise<boolean>;
+  perform(shard: number, task: RemoteTask | ForgetType): Promise<unknown>;
   ids(first: Page, options: ReadOptions): AsyncIterable<string>;
   answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown>;
 }

@@ -9,6 +9,7 @@ import { stateIn } from "../../library/machine/json-state.js";
 import { hearReports, REPORT_MS, reportToLeader } from "../../library/replica/calls/leader-reports.js";
 import { Topic } from "../../library/replica/calls/questions.js";
 import { type Entries, nodesWithOtherProgram, shapeOf } from "../machine/catalog.js";
+import { mismatchIn } from "./deploys/program-check.js";
 import type { Group } from "./group.js";
 
 interface Report {
@@ -59,6 +60,7 @@ export class CatalogKeeper {
   #allHaveIt(recent: ReadonlyMap<number, Report>): boolean {
     const { replica, objects } = this.#group;
     if (objects.catalog.generation === 0) return true;
+    if (mismatchIn(objects) !== null) return false;
     const ids = executing(replica.members()).map(({ id }) => id);
     const others = nodesWithOtherProgram(ids, (id) => recent.get(id)?.sum, objects.ownSum)?.join(", ");
     if (others === undefined) return false;
@@ -73,7 +75,8 @@ export class CatalogKeeper {
 
   async #propose(): Promise<void> {
     const { replica, objects } = this.#group;
-    const { generation, entries } = objects.catalog;
+    const { entries } = objects.catalog;
+    const generation = objects.catalogRevision;
     this.#isProposing = true;
     await failsUnlessBusy(replica, "put the new objects in force", async () => {
       await this.#group.log.propose({

@@ -4,18 +4,22 @@ import { waitUntil } from "../../library/api/waiting.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { isBusy, Unavailable } from "../../library/replica/calls/errors.js";
 import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
-import { isInForce } from "../machine/catalog.js";
+import { type Entries, isInForce, withoutType } from "../machine/catalog.js";
 import { describeId } from "../machine/ids.js";
 import { ObjectFailed } from "../machine/object-failed.js";
 import type { LogQuery } from "../machine/object-machine.js";
 import type { Objects } from "../machine/objects.js";
 import type { Migrated } from "../machine/operations.js";
-import type { RemoteTask } from "../machine/tasks.js";
+import { isInUse, typeInUse } from "../machine/run/purging.js";
+import { ProgramBehind } from "../machine/shapes.js";
+import type { ForgetType, RemoteTask } from "../machine/tasks.js";
+import { UsedTooLate } from "../machine/used-too-late.js";
 import { Forwarder } from "./calls/forwarder.js";
 import { GroupLog, type ObjectReplica } from "./calls/group-log.js";
 import { LoggedCalls } from "./calls/logged-calls.js";
 import type { Pace } from "./calls/pace.js";
 import { Runner } from "./calls/runner.js";
+import { answerForwardedQueries, forwardQuery } from "./deploys/forwarded-queries.js";
 
 /** A mistake in a program can make a million objects fail. */
 const REPORT_PAUSE_MS = 1000;
@@ -27,6 +31,10 @@ export function notInForce(type: string, command: string, cause: unknown): Unava
   );
 }
 
+export function releasesUnknown(): Unavailable {
+  return new Unavailable("a new cluster takes commands once all its first nodes have been connected");
+}
+
 export class Group {
   readonly replica: ObjectReplica;
   readonly objects: Objects;
@@ -34,6 +42,10 @@ export class Group {
   readonly runner: Runner;
   readonly forwarder: Forwarder;
   readonly logged: LoggedCalls;
+  /** How many this node has reported. Each may have left a dead letter. */
+  refusedMessages = 0;
+  /** Why this program's migrations must not come into force here; null if they may. Only a shard replaces it. */
+  conflictWithShards = (): string | null => null;
   /** When each kind of failure was last reported. */
   readonly #reportedAt = new Map<string, number>();
 
@@ -47,6 +59,12 @@ export class Group {
           `${describeId(id)} differs here from the leader's copy, so its last change is missing here`,
         );
     };
+    objects.onLateUse = (id, what) => {
+      if (!this.#isTimeToReport(`late use: ${what}`)) return;
+      const error = new UsedTooLate(id, what);
+      replica.report(error.message, error);
+    };
+    answerForwardedQueries(replica, objects);
     this.runner = new Runner(this.log, objects, (failure) => this.report(failure), pace);
     this.forwarder = new Forwarder(replica, this.runner, objects.place.shards === 1);
     this.logged = new LoggedCalls(this.log, (id) =>
@@ -73,16 +91,34 @@ export class Group {
   }
 
   /** One attempt. Rejects with `OutcomeUnknown`, or else it has had no effect. */
-  async attempt(task: RemoteTask): Promise<unknown> {
+  async attempt(task: RemoteTask | ForgetType): Promise<unknown> {
     if (this.isWitness) throw this.witnessRefusal;
     if (this.log.form !== "outcomes") throw new Unavailable("this needs Synod 0.5.0 or later on all nodes");
+    if (task.kind === "forgetType") return this.#forgetType(task.type);
     return new Promise((resolve, reject) => this.forwarder.attempt(task, { resolve, reject }));
+  }
+
+  async #forgetType(type: string): Promise<void> {
+    const { replica, objects } = this;
+    await replica.catchUp();
+    while (objects.catalog.entries.has(type)) {
+      if (isInUse(objects, type)) throw typeInUse(type);
+      await this.amend(withoutType(objects.catalog.entries, type));
+    }
+  }
+
+  /** Replaces the entries of the present catalog. Resolves with false if that has changed meanwhile. */
+  async amend(entries: Entries): Promise<boolean> {
+    const amendment = { revision: this.objects.catalogRevision, entries };
+    return (await this.log.propose({ kind: "amend", amendment })) === true;
   }
 
   async read<Answer>(query: LogQuery, options?: ReadOptions): Promise<Answer> {
     try {
       return (await this.replica.read(query, options)) as Answer;
     } catch (error) {
+      if (error instanceof ProgramBehind && "answer" in query && this.objects.knowsSafeDeploys)
+        return (await forwardQuery(this.replica, query.answer, options?.signal)) as Answer;
       if (error instanceof ObjectFailed) this.report(error);
       throw error;
     }
@@ -102,7 +138,8 @@ export class Group {
   }
 
   report(failure: ObjectFailed): void {
-    // This is the only trace that a refused message leaves.
+    if (failure.code === "MESSAGE_REFUSED") this.refusedMessages += 1;
+    // Nothing retries a refused message, so it is not reported again.
     if (failure.code === "MESSAGE_REFUSED" || this.#isTimeToReport(`${failure.code} ${failure.type}`))
       this.replica.report(failure.message, failure);
   }

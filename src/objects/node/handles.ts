@@ -16,6 +16,7 @@ import type { Call } from "../machine/operations.js";
 import type { ObjectInspection } from "../machine/pending-work.js";
 import type { Page } from "../machine/reading.js";
 import type { Backend, Cluster } from "./backend.js";
+import { notingRefusal } from "./effect-calls.js";
 
 export interface CommandOptions {
   /**
@@ -113,7 +114,8 @@ function call(
   options: CommandOptions | undefined,
 ): Promise<unknown> {
   try {
-    return cluster.call(type.name, checkedCall(type, given, options), options?.signal);
+    const checked = checkedCall(type, given, options);
+    return notingRefusal(cluster, checked, cluster.call(type.name, checked, options?.signal));
   } catch (error) {
     return Promise.reject(error);
   }

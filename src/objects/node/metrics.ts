@@ -81,4 +81,9 @@ export const addBacklogMetrics = gaugeAdder([
     help: "For how long the oldest effect or message has been waiting, or an alarm has been due.",
     values: perKind(ageOf),
   },
+  {
+    name: "synod_objects_dead_letters",
+    help: "Messages that were refused without onRefused, and are kept for retry, in the whole cluster.",
+    values: ({ backlog }) => (backlog === undefined ? [] : [{ labels: {}, value: backlog.deadLetters ?? 0 }]),
+  },
 ]);

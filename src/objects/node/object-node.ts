@@ -3,6 +3,7 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 
 import { type EmbeddedParts, type EmbeddedReplica, embed } from "../../library/api/embed.js";
+import { waitUntil } from "../../library/api/waiting.js";
 import { MemberRemoved } from "../../library/replica/members/member-error.js";
 import type { ReplicaEvents } from "../../library/replica/status.js";
 import { backlogOf } from "../machine/inspection.js";
@@ -12,6 +13,9 @@ import type { Objects } from "../machine/objects.js";
 import type { Backend } from "./backend.js";
 import type { ObjectReplica } from "./calls/group-log.js";
 import { CatalogKeeper, missingCommands } from "./catalog-keeper.js";
+import type { ForgetInPlan } from "./delete-type.js";
+import { behindAlarms } from "./deploys/fitting-leader.js";
+import { mismatchIn } from "./deploys/program-check.js";
 import { Group } from "./group.js";
 import { collectionOf, type ObjectCollection } from "./handles.js";
 import { takeDuties } from "./leader/duties.js";
@@ -20,6 +24,7 @@ import { checkSnapshotOptions, type NodeSnapshot, type SnapshotOptions } from ".
 import type { NodeStatus } from "./node-status.js";
 import { OneShard } from "./one-shard.js";
 import { type Operating, operating } from "./operating.js";
+import { reclaimSpace } from "./reclaiming.js";
 
 /** One process of a cluster of objects. It is started, observed, changed and closed like a replica. */
 export interface ObjectNode<Types extends ObjectTypes>
@@ -62,7 +67,7 @@ export type Control = Omit<
   ObjectNode<ObjectTypes>,
   keyof Operating | "objects" | "drain" | "on" | "once" | "off" | symbol
 > &
-  Record<"on" | "once" | "off", Listen>;
+  Record<"on" | "once" | "off", Listen> & { readonly forgetInPlan?: ForgetInPlan };
 
 /** Those that a node has from its replica. */
 export function controlOf<C, R, Q, A>(replica: EmbeddedReplica<C, R, Q, A>): Control {
@@ -92,7 +97,7 @@ export function controlOf<C, R, Q, A>(replica: EmbeddedReplica<C, R, Q, A>): Con
 }
 
 export function withObjects<Types extends ObjectTypes>(
-  control: Control,
+  { forgetInPlan, ...control }: Control,
   types: CheckedTypes,
   backend: Backend,
 ): ObjectNode<Types> {
@@ -105,7 +110,7 @@ export function withObjects<Types extends ObjectTypes>(
   let isDraining = false;
   const node: ObjectNode<Types> = {
     ...control,
-    ...operating(backend, types),
+    ...operating(backend, types, forgetInPlan),
     on: chained(control.on),
     once: chained(control.once),
     off: chained(control.off),
@@ -138,17 +143,19 @@ export function withObjects<Types extends ObjectTypes>(
   return node;
 }
 
-/** A node with one shard. Call this once for a replica, in place of `embed`. */
+/** A node with one shard. Call this once for a replica, in place of `embed`. A simulated one has no `backups`. */
 export function nodeOf<Types extends ObjectTypes>(
   replica: ObjectReplica,
   objects: Objects,
   parts: EmbeddedParts,
+  backups?: Pick<Control, "snapshot" | "close">,
 ): ObjectNode<Types> {
   const group = new Group(replica, objects);
   const backend = new OneShard(group);
   void new CatalogKeeper(group).run();
   const control = controlOf(embed(replica, parts));
   takeDuties(group, backend);
+  void reclaimSpace(group);
   let settled: Promise<void> | undefined;
   const ready: Control["ready"] = async (options) => {
     await control.ready(options);
@@ -157,12 +164,21 @@ export function nodeOf<Types extends ObjectTypes>(
       for (const text of [...missing, ...lostTypeAlarms(group)]) replica.report(text);
     });
     await settled;
+    // Either the node stops, or a later catalog fits.
+    await waitUntil(replica, () => mismatchIn(objects) === null, { signal: options?.signal });
+    const failure = replica.failure ?? mismatchIn(objects);
+    if (failure !== null) throw failure;
   };
   const status: Control["status"] = () => {
     const { alarms, ...rest } = control.status();
     const backlog = group.look(backlogOf);
-    return { ...rest, alarms: [...alarms, ...lostTypeAlarms(group)], ...(backlog && { backlog }) };
+    return {
+      ...rest,
+      alarms: [...alarms, ...lostTypeAlarms(group), ...behindAlarms(group)],
+      ...(backlog && { backlog }),
+    };
   };
-  const close = (): Promise<void> => backend.calls.close(control.close);
-  return withObjects({ ...control, ready, status, close }, objects.types, backend);
+  const close = (): Promise<void> => backend.calls.close(control.close).finally(() => backups?.close());
+  const snapshot: Control["snapshot"] = () => (backups ?? control).snapshot();
+  return withObjects({ ...control, ready, status, snapshot, close }, objects.types, backend);
 }

@@ -1,15 +1,16 @@
 // The backend of a node with one shard: its own replica.
 import type { CancelSignal } from "../../base/cancel.js";
-import { pause } from "../../library/api/waiting.js";
+import type { Clock } from "../../base/clock.js";
+import { pause, waitUntil } from "../../library/api/waiting.js";
 import type { WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
 import type { Call } from "../machine/operations.js";
 import type { Page, Question } from "../machine/reading.js";
-import type { RemoteTask } from "../machine/tasks.js";
+import type { ForgetType, RemoteTask } from "../machine/tasks.js";
 import type { Backend, Inspection } from "./backend.js";
 import { OwnCalls } from "./calls/own-calls.js";
-import type { Group } from "./group.js";
+import { type Group, releasesUnknown } from "./group.js";
 import { paged } from "./handles.js";
 import { Watches } from "./watches.js";
 
@@ -25,6 +26,21 @@ export class OneShard implements Backend {
     this.#group = group;
     this.calls = new OwnCalls(group);
     this.#watches = new Watches(group);
+  }
+
+  get clock(): Clock {
+    return this.#group.replica.clock;
+  }
+
+  async knowsSafeDeploys({ signal }: ReadOptions = {}): Promise<boolean> {
+    const { replica, objects, log, isWitness, witnessRefusal } = this.#group;
+    if (isWitness) throw witnessRefusal;
+    if (objects.knowsSafeDeploys) return true;
+    await replica.catchUp(signal);
+    const at = replica.clock.now() + replica.options.requestTimeoutMs;
+    await waitUntil(replica, () => log.form !== "undecided", { at, signal });
+    if (log.form === "undecided") throw releasesUnknown();
+    return objects.knowsSafeDeploys;
   }
 
   call(_type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
@@ -47,7 +63,7 @@ export class OneShard implements Backend {
     return this.#group.read(inspection, options);
   }
 
-  async perform(_shard: number, task: RemoteTask): Promise<unknown> {
+  async perform(_shard: number, task: RemoteTask | ForgetType): Promise<unknown> {
     const { replica } = this.#group;
     const deadline = replica.clock.now() + replica.options.requestTimeoutMs;
     let doubt: OutcomeUnknown | null = null;

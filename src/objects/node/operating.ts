@@ -3,18 +3,23 @@ import { checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { shown } from "../../library/node/option-values.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import { checkKey, idOf, shardOf } from "../machine/ids.js";
-import { type Bookmark, START, type WorkList, type WorkPage } from "../machine/inspection.js";
+import { Unavailable } from "../../library/replica/calls/errors.js";
+import { checkKey } from "../machine/ids.js";
+import type { WorkList } from "../machine/inspection.js";
 import { isTypeName, type Types } from "../machine/object-type.js";
 import type { PendingWork } from "../machine/pending-work.js";
-import { typeInUse } from "../machine/run/operator.js";
-import type { Cluster } from "./backend.js";
+import { typeInUse } from "../machine/run/purging.js";
+import type { Backend } from "./backend.js";
+import { deleteType, type ForgetInPlan } from "./delete-type.js";
+import { changeWork, listWork, type WorkItem } from "./work-lists.js";
 
 export interface PendingOptions extends ReadOptions {
   /** Only alarms, effects or messages. */
   readonly kind?: PendingWork["kind"] | undefined;
   /** Only those whose last attempt has failed. This reads none of the others, however many there are. */
   readonly failing?: boolean | undefined;
+  /** Lists the dead letters instead: the messages that were refused, and were sent without `onRefused`. */
+  readonly dead?: boolean | undefined;
 }
 
 /** The methods of a node for the work that waits, and for types that are no longer used. */
@@ -25,13 +30,18 @@ export interface Operating {
    */
   pending(options?: PendingOptions): AsyncIterableIterator<PendingWork>;
   /**
-   * Deletes an alarm, an effect or a message that `pending` has listed. The sender of a message is told, as of a
-   * refusal. Resolves with false if it is gone, or is a message that has not reached its receiver's shard yet.
+   * Deletes an alarm, an effect, a message or a dead letter that `pending` has listed. The sender of a message is told,
+   * as of a refusal. Resolves with false if it is gone, or is a message that has not reached its receiver's shard yet.
    */
   cancel(work: Pick<PendingWork, "kind" | "type" | "key" | "id">): Promise<boolean>;
   /**
+   * Has the leader run a dead letter, or an alarm, an effect or a message that has failed, at once. It does not wait
+   * for the outcome. Resolves with false if the work is gone, or has not failed.
+   */
+  retry(work: Pick<PendingWork, "kind" | "type" | "key" | "id">): Promise<boolean>;
+  /**
    * Deletes all objects of a type that no node has any more, with their alarms and effects, and cancels the messages to
-   * them. If it fails, a part may be deleted: call it again.
+   * them. Its name is then free for a new type. If it fails, a part may be deleted: call it again.
    */
   deleteType(type: string): Promise<void>;
 }
@@ -42,54 +52,52 @@ const LISTS: Readonly<Record<PendingWork["kind"], readonly WorkList[]>> = {
   message: ["inboxes", "channels"],
 };
 
-export function operating(cluster: Cluster, types: Types): Operating {
-  const shards = Array.from({ length: cluster.shards }, (_, shard) => shard);
-
-  async function* listed({ kind, failing, ...read }: PendingOptions): AsyncGenerator<PendingWork> {
-    const lists: readonly WorkList[] = failing
-      ? ["failures"]
-      : kind
-        ? LISTS[kind]
-        : Object.values(LISTS).flat();
-    for (const shard of shards) {
-      for (const list of lists) {
-        for (let after: Bookmark | null = START; after !== null; ) {
-          const page = (await cluster.inspect(shard, { workPage: { list, after } }, read)) as WorkPage;
-          yield* page.items.filter((work) => kind === undefined || work.kind === kind);
-          after = page.next;
-        }
-      }
-    }
+export function operating(backend: Backend, types: Types, forgetInPlan?: ForgetInPlan): Operating {
+  async function* listed({ kind, failing, dead, ...read }: PendingOptions): AsyncGenerator<PendingWork> {
+    if (dead && !(await backend.knowsSafeDeploys(read))) return;
+    for await (const work of listWork(backend, listsFor({ kind, failing, dead }), read))
+      if (kind === undefined || work.kind === kind) yield work;
   }
-
-  const cancel: Operating["cancel"] = async (work) => {
-    const { kind, type, key, id } = work ?? {};
-    if (!isKind(kind) || !isTypeName(type) || typeof id !== "string")
-      throw new TypeError(
-        `cancel needs an item of pending(), with kind, type, key and id, not ${shown(work)}`,
-      );
-    checkKey(key, "a key");
-    const object = idOf(type, key);
-    const task = { kind: "cancel", work: { kind, object, id } } as const;
-    return (await cluster.perform(shardOf(object, cluster.shards), task)) === true;
-  };
 
   return {
     pending(options = {}) {
-      checkKnown("pending", options, ["kind", "failing", "signal", "local", "maxAgeMs"]);
+      checkKnown("pending", options, ["kind", "failing", "dead", "signal", "local", "maxAgeMs"]);
       checkSignal(options.signal);
       if (options.kind !== undefined && !isKind(options.kind))
         throw new TypeError(`kind must be "alarm", "effect" or "message", not ${shown(options.kind)}`);
       return listed(options);
     },
-    cancel,
+    async cancel(work) {
+      checkWork("cancel", work);
+      return changeWork(backend, "cancel", work);
+    },
+    async retry(work) {
+      checkWork("retry", work);
+      if (!(await backend.knowsSafeDeploys()))
+        throw new Unavailable("retry needs Synod 0.6.0 or later on all nodes: finish the upgrade");
+      return changeWork(backend, "retry", work);
+    },
     async deleteType(type) {
       if (!isTypeName(type)) throw new TypeError(`deleteType needs the name of a type, not ${shown(type)}`);
       if (types.has(type)) throw typeInUse(type);
-      for (const shard of shards) while ((await cluster.perform(shard, { kind: "purge", type })) === true);
-      for await (const work of listed({ kind: "effect" })) if (work.type === type) await cancel(work);
+      await deleteType(backend, type, forgetInPlan);
     },
   };
+}
+
+function listsFor({ kind, failing, dead }: PendingOptions): readonly WorkList[] {
+  if (dead) return ["dead"];
+  if (failing) return ["failures"];
+  return kind ? LISTS[kind] : Object.values(LISTS).flat();
+}
+
+function checkWork(method: string, work: WorkItem): void {
+  const { kind, type, key, id } = work ?? {};
+  if (!isKind(kind) || !isTypeName(type) || typeof id !== "string")
+    throw new TypeError(
+      `${method} needs an item of pending(), with kind, type, key and id, not ${shown(work)}`,
+    );
+  checkKey(key, "a key");
 }
 
 function isKind(kind: unknown): kind is PendingWork["kind"] {

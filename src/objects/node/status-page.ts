@@ -37,15 +37,18 @@ function backlogTables(backlog: Backlog): string {
     const age = pending === 0 ? "" : `${Math.round(ageOf(backlog[kind]))} s`;
     return `<tr><th>${kind}<td>${pending}<td${failing > 0 ? ' class="down"' : ""}>${failing}<td>${age}`;
   });
-  const counts = `<h2>Waiting</h2><table><tr><td><th>Pending<th>Failing<th>Longest wait${rows.join("\n")}</table>`;
+  const dead = backlog.deadLetters
+    ? `<p class="down">Dead letters: ${backlog.deadLetters}. To list them, call <code>node.pending({ dead: true })</code>.</p>`
+    : "";
+  const counts = `<h2>Waiting</h2><table><tr><td><th>Pending<th>Failing<th>Longest wait${rows.join("\n")}</table>${dead}`;
   if (backlog.failing.length === 0) return counts;
   return `${counts}<h2>Failing</h2><table><tr><th>Object<th>What<th>Attempts<th>Last error
 ${backlog.failing.map(failureRow).join("\n")}</table><p>For all of them, call <code>node.pending({ failing: true })</code>.</p>`;
 }
 
-function failureRow({ kind, type, key, name, from, failures, error }: FailingWork): string {
+function failureRow({ kind, type, key, name, from, failures, error, isSetAside }: FailingWork): string {
   const what = `${kind} ${name}${from === null ? "" : ` from ${from.type} ${from.key}`}`;
-  return `<tr><td>${escaped(`${type} ${key}`)}<td>${escaped(what)}<td>${failures}<td class="down">${escaped(error ?? "")}`;
+  return `<tr><td>${escaped(`${type} ${key}`)}<td>${escaped(what)}<td>${failures}${isSetAside ? ", set aside" : ""}<td class="down">${escaped(error ?? "")}`;
 }
 
 function tableOf(placement: Placement): string {

@@ -37,8 +37,18 @@ class WatchedObject implements Watched<Question, unknown> {
     return this.#group.replica.failure;
   }
 
-  read(answer: Question, options?: ReadOptions): Promise<unknown> {
-    return this.#group.read({ answer }, options);
+  /** A watch outlasts the time without a leader, also while its queries are forwarded. */
+  async read(answer: Question, options?: ReadOptions): Promise<unknown> {
+    const { replica, objects } = this.#group;
+    for (;;) {
+      try {
+        return await this.#group.read({ answer }, options);
+      } catch (error) {
+        if (objects.fit !== "behind" || !isBusy(error) || !replica.isOpen || options?.signal?.aborted)
+          throw error;
+      }
+      await pause(replica, RETRY_MS, options?.signal);
+    }
   }
 
   changed(): void {

@@ -15,7 +15,11 @@ import { Hub } from "./hub.js";
 import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
 import { addNode, drainNode } from "./placement/node-changes.js";
-import { type CheckedPlacementGroup, checkPlacementGroup } from "./placement/placement-group.js";
+import {
+  type CheckedPlacementGroup,
+  checkPlacementGroup,
+  forgetInPlan,
+} from "./placement/placement-group.js";
 import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
 import { shardedNode } from "./sharded-node.js";
@@ -111,7 +115,10 @@ export function checkNode(
   // The planner removes the nodes that stay away, after it has moved their copies.
   const discover = replica.discover && { ...replica.discover, replaceAfterMs: undefined };
   const options = { ...replica, ...times, discover };
-  return { objects, placementGroup: checkPlacementGroup(settings.shards, { ...own, platform }, options) };
+  return {
+    objects,
+    placementGroup: checkPlacementGroup(settings.shards, objects.ownEntries, { ...own, platform }, options),
+  };
 }
 
 export function startHub(
@@ -147,6 +154,7 @@ function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
     crashed,
     addMember: (member) => addNode(hub, member),
     removeMember: (id) => drainNode(hub, id),
+    forgetInPlan: (type) => forgetInPlan(placementGroup, type),
     snapshot: (options) => hub.backups.snapshot(options),
     close: async () => {
       try {

@@ -9,7 +9,8 @@ import { fault } from "../../library/faults/sentence.js";
 import { isBusy } from "../../library/replica/calls/errors.js";
 import type { Identity } from "../../library/replica/ports.js";
 import type { ReplicaEvents } from "../../library/replica/status.js";
-import { checkCatalog, type Entries } from "../machine/catalog.js";
+import type { Entries } from "../machine/catalog.js";
+import { checkProgram } from "../machine/shapes.js";
 import { missingCommands } from "../node/catalog-keeper.js";
 import { Backups, type BackupsOptions } from "./backups/backups.js";
 import { hostOf } from "./host/host.js";
@@ -133,6 +134,7 @@ export class Hub implements HubPort {
     while (replica.isOpen && !this.#isPlanConfirmed) {
       try {
         this.#onPlan(await embedded.read("plan"));
+        if (this.#plan !== null) checkProgram(this.#plan.catalog.entries, this.#options.entries);
         this.#isPlanConfirmed = true;
         this.#viewChanged();
       } catch (error) {
@@ -150,7 +152,8 @@ export class Hub implements HubPort {
     const { facts, entries } = this.#options;
     if (plan === null || plan.revision <= (this.#plan?.revision ?? 0)) return;
     checkShards(plan, facts.shards);
-    checkCatalog(plan.catalog, entries);
+    // An older plan may have a type that has since been deleted.
+    if (this.#isPlanConfirmed) checkProgram(plan.catalog.entries, entries);
     assert(this.#plan === null || !isFormed(this.#plan) || isFormed(plan), "shards that are formed stay so");
     this.#plan = plan;
     this.#multiplexer.isCompact = plan.version >= SINCE.outcomes;

@@ -134,7 +134,7 @@ test("values, refusals and a burst of large answers cross nodes; status, metrics
     first!.commands.take(),
     (error) => error instanceof CommandRefused && error.cause instanceof RangeError,
   );
-  await assert.rejects(first!.commands.leak(), /with shards, the result of a command may contain only/);
+  assert.equal(await first!.commands.leak(), undefined);
 
   await first!.commands.add("x".repeat(500_000));
   const watches = Array.from({ length: 120 }, () => first!.watch("items"));

@@ -23,6 +23,11 @@ const CACHE_KIB = 16 << 10;
 const ROW_BYTES = 256;
 /** A commit deletes this many expired results more than it adds. */
 const SWEPT = 500;
+/** The file keeps this many free pages, and this share of all, for the next commits. */
+const SPARE_PAGES = 1024;
+const SPARE_SHARE = 0.25;
+/** How many pages one step gives back to the disk. Each may have to be moved through the write-ahead log. */
+const RETURNED_PAGES = 1024;
 
 export type TableName = Exclude<(typeof TABLES)[number], "head">;
 
@@ -30,6 +35,8 @@ export interface DatabaseOptions {
   /** How many databases share the memory of one. */
   readonly sharers?: number;
   readonly packs?: PackSettings;
+  /** The caller goes through `load` before it reads an object. Otherwise a large file blocks the thread. */
+  readonly loadsLater?: boolean;
 }
 
 export class ObjectDatabase implements Transaction {
@@ -46,6 +53,8 @@ export class ObjectDatabase implements Transaction {
   readonly notes: Table;
   /** Whether the last four tables and the packs are used. Once set, it is saved by every commit. */
   usesAllTables: boolean;
+  /** False for a file that Synod 0.5.0 or earlier has created. */
+  readonly canShrink: boolean;
   /** The row `head` has what the last commit was given, and the row `packs` their extent. */
   readonly #head: Table;
   readonly #packs: Packs;
@@ -54,6 +63,10 @@ export class ObjectDatabase implements Transaction {
   readonly #path: string;
   readonly #connection: Connection;
   #pages = 0;
+  /** How many pages the next step of `reclaim` gives back. */
+  #stepPages = RETURNED_PAGES;
+  /** The last checkpoint has found the disk full. */
+  #isCheckpointDue = false;
   #scrubbed = { table: 0, position: 0 };
   /** Once it is set, the transaction may be lost, and everything throws it. */
   #failure: StateCorrupt | null = null;
@@ -64,11 +77,12 @@ export class ObjectDatabase implements Transaction {
     this.#path = path;
     this.#connection = new Connection(driver, path);
     try {
-      this.#connection.configure(mustSync, Math.ceil(CACHE_KIB / sharers));
+      this.#connection.configure(mustSync, Math.ceil(CACHE_KIB / sharers), true);
       const isNew = this.#pragma("schema_version") === 0;
       if (!isNew) this.#checkFormat();
       this.#createMissingTables(isNew);
       this.usesAllTables = this.#pragma("user_version") === FORMAT;
+      this.canShrink = this.#pragma("auto_vacuum") !== 0;
       this.#checkpoint();
       this.results = new Table("results", this);
       this.effects = new Table("effects", this);
@@ -79,6 +93,7 @@ export class ObjectDatabase implements Transaction {
       this.notes = new Table("notes", this);
       const extent = this.#headRecord("packs");
       this.#packs = this.guard(() => new Packs(this, extent && (stateIn(extent) as Extent), packs));
+      if (options.loadsLater !== true) Array.from(this.load());
       this.objects = new ObjectTable(new Table("objects", this), this.#packs, this);
       const others = [
         this.results,
@@ -95,6 +110,15 @@ export class ObjectDatabase implements Transaction {
       this.#connection.close();
       throw error;
     }
+  }
+
+  load(): Iterable<void> {
+    return this.#packs.load();
+  }
+
+  /** Without the free pages. */
+  get usedBytes(): number {
+    return (this.#pages - this.#pragma("freelist_count")) * PAGE_BYTES;
   }
 
   #createMissingTables(isNew: boolean): void {
@@ -131,6 +155,7 @@ export class ObjectDatabase implements Transaction {
 
   #checkpoint(): void {
     this.#connection.checkpoint();
+    this.#isCheckpointDue = false;
     this.#connection.exec("BEGIN");
     this.#pages = this.#pragma("page_count");
   }
@@ -181,35 +206,100 @@ export class ObjectDatabase implements Transaction {
    * write-ahead log. No later command has a time before `now`. After an error for a full disk, nothing is lost.
    */
   commit(head: Uint8Array, now: number, onLogged: () => void): void {
+    this.#finish(onLogged, () => {
+      this.#head.put(rowOf("head", null, head));
+      if (this.objects.changed.size > 0) {
+        // The head has the random id of a batch.
+        this.#writeExtent(this.#packs.write(this.objects.changed.values(), crc32(head)));
+      }
+      for (const table of this.#tables) table.write();
+      this.results.sweep(now, this.results.changes + SWEPT);
+      if (this.usesAllTables && this.#pragma("user_version") !== FORMAT)
+        this.#connection.exec(`PRAGMA user_version = ${FORMAT}`);
+      this.#connection.exec("COMMIT");
+      for (const table of this.#tables) table.committed();
+      this.#packs.committed();
+      this.objects.committed();
+    });
+  }
+
+  /** It bypasses `#head`, which would write it again after a rollback, when the packs have gone on without it. */
+  #writeExtent(extent: Extent): void {
+    const head = new Table("head", this);
+    head.put(rowOf("packs", null, stateBytes(extent)));
+    head.write();
+  }
+
+  /** `commit` ends the open transaction. A checkpoint follows. */
+  #finish(onLogged: () => void, commit: () => void): void {
     const lackOfSpace = this.guard(() => {
       try {
-        this.#head.put(rowOf("head", null, head));
-        if (this.objects.changed.size > 0) {
-          // The head has the random id of a batch.
-          const extent = this.#packs.write(this.objects.changed.values(), crc32(head));
-          this.#head.put(rowOf("packs", null, stateBytes(extent)));
-        }
-        for (const table of this.#tables) table.write();
-        this.results.sweep(now, this.results.changes + SWEPT);
-        if (this.usesAllTables && this.#pragma("user_version") !== FORMAT)
-          this.#connection.exec(`PRAGMA user_version = ${FORMAT}`);
-        this.#connection.exec("COMMIT");
-        for (const table of this.#tables) table.committed();
-        this.#packs.committed();
-        this.objects.committed();
+        commit();
+        this.#isCheckpointDue = true;
         onLogged();
         this.#checkpoint();
         return null;
       } catch (error) {
         if (localErrorOf(error) !== "full") throw error;
-        // This ends the transaction, whether SQLite has done so or not.
-        this.#connection.exec("SAVEPOINT any; ROLLBACK; BEGIN");
-        for (const table of this.#tables) table.rolledBack();
+        this.#rollBack();
         this.#packs.rolledBack();
         return noSpace(`no space left for ${this.#path}`, error);
       }
     });
     if (lackOfSpace !== null) throw lackOfSpace;
+  }
+
+  /** The changes stay in memory. This ends the transaction, whether SQLite has done so or not. */
+  #rollBack(): void {
+    this.#connection.exec("SAVEPOINT any; ROLLBACK; BEGIN");
+    for (const table of this.#tables) table.rolledBack();
+  }
+
+  /** Unless the disk is full, it waits for a quiet moment, because a busy database uses its free pages again. */
+  hasSpaceToReclaim(isDiskFull: boolean): boolean {
+    if (!isDiskFull && this.uncommittedBytes > 0) return false;
+    return this.guard(
+      () =>
+        this.#isCheckpointDue ||
+        this.#packs.excessBytes(isDiskFull) > 0 ||
+        this.#surplusPages(isDiskFull) > 0,
+    );
+  }
+
+  #surplusPages(isDiskFull: boolean): number {
+    if (!this.canShrink) return 0;
+    return (
+      this.#pragma("freelist_count") - (isDiskFull ? 0 : SPARE_PAGES + Math.floor(this.#pages * SPARE_SHARE))
+    );
+  }
+
+  /** Cleans a few packs, and shortens the file. It is like `commit`, but the saved state stays the same. */
+  reclaim(isDiskFull: boolean, onLogged: () => void): void {
+    const stepPages = this.#stepPages;
+    // If this step does not fit, the next one is smaller.
+    this.#stepPages = Math.ceil(stepPages / 4);
+    this.#finish(onLogged, () => {
+      this.#rollBack();
+      const isCramped = stepPages < RETURNED_PAGES && this.#surplusPages(isDiskFull) > 0;
+      const extent = isCramped ? null : this.#packs.clean(isDiskFull);
+      if (extent !== null) this.#writeExtent(extent);
+      const pages = Math.min(this.#surplusPages(isDiskFull), stepPages);
+      if (pages > 0) this.#connection.exec(`PRAGMA incremental_vacuum(${pages})`);
+      this.#connection.exec("COMMIT");
+      this.#packs.committed();
+      this.#stepPages = Math.min(2 * stepPages, RETURNED_PAGES);
+    });
+  }
+
+  /** Writes the last commit to a new file, which can shrink. Throws the driver's errors. */
+  copyInto(path: string): void {
+    this.#rollBack();
+    this.#connection.exec("ROLLBACK; PRAGMA auto_vacuum = INCREMENTAL");
+    try {
+      this.#connection.prepare("VACUUM INTO ?").run(path);
+    } finally {
+      this.#connection.exec("BEGIN");
+    }
   }
 
   scrub(isOver: () => boolean): ScrubStep {

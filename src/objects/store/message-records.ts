@@ -49,6 +49,23 @@ export interface Failure {
   /** The command of an alarm, or else the id of the effect or the message. */
   readonly id: string;
   readonly error: string;
+  /** It is not retried until an operator asks for that (O12). */
+  readonly isSetAside?: true;
+}
+
+/** A note with a message that was refused, and had no `onRefused` (O11). */
+export interface DeadLetter {
+  /** The receiver. */
+  readonly object: string;
+  readonly message: Message;
+  readonly error: string;
+}
+
+/** A note that leaders have begun some work, and have not got to its end (O12). Due when it expires. */
+export interface Attempts {
+  readonly count: number;
+  /** Names the alarm or message for which the last of them has logged a reservation, if it has. */
+  readonly reservedFor: string | null;
 }
 
 /** A note on a result that does not expire yet, because its `once` has the id of an effect. Due at its next review. */
@@ -66,6 +83,8 @@ export interface Receipt {
   readonly upTo: number;
 }
 
+type AnyNote = Failure | DeadLetter | Attempts | Pin | Receipt;
+
 interface Contents {
   inboxes: Queue;
   channels: Queue;
@@ -73,8 +92,17 @@ interface Contents {
 }
 
 export const FAILURE_PREFIX = "failed ";
+export const DEAD_PREFIX = "dead ";
+export const ATTEMPTS_PREFIX = "begun ";
+/** Before a type and one of its commands, which has lately hit the final time limit. The note is due when that ends. */
+export const STOPPED_PREFIX = "stopped ";
 export const PIN_PREFIX = "pinned ";
 export const RECEIPT_PREFIX = "received ";
+
+/** Whether the note says only what the leaders of its shard have lately been through. No backup has those. */
+export function isTransientNote(id: string): boolean {
+  return id.startsWith(ATTEMPTS_PREFIX) || id.startsWith(STOPPED_PREFIX);
+}
 
 export function channelOf(fromShard: number, toShard: number): string {
   return `${fromShard}>${toShard}`;
@@ -98,7 +126,7 @@ export function failureIdOf({ kind, object, id }: Omit<Failure, "error">): strin
   return FAILURE_PREFIX + JSON.stringify([kind, object, id]);
 }
 
-export function recordOf(content: Message | Queue | Failure | Pin | Receipt): Uint8Array {
+export function recordOf(content: Message | Queue | AnyNote): Uint8Array {
   return stateBytes(content);
 }
 
@@ -112,7 +140,7 @@ export function contentOf<Table extends keyof Contents & TableName>(
 }
 
 /** The prefix of its id says which kind it is. */
-export function noteOf<Note extends Failure | Pin | Receipt>(rows: Rows, id: string): Note | null {
+export function noteOf<Note extends AnyNote>(rows: Rows, id: string): Note | null {
   const row = rows.row("notes", id);
   return row && (stateIn(row.record) as Note);
 }

@@ -19,6 +19,7 @@ import { damaged, type Row, type Transaction, type Verified } from "./table.js";
 
 /** Cleaning begins when the packs take this many times as much as the rows that are in use. */
 const MOST_GROWTH = 1.5;
+const MOST_GROWTH_WHEN_FULL = 1.01;
 /** A commit cleans about this many times as much as it changes. */
 const CLEANING_PACE = 3;
 /** Deleting is quick however much it frees, so no more of that counts. */
@@ -57,6 +58,14 @@ export interface PackChange extends Row {
   readonly isPacked: boolean;
 }
 
+interface Cleaning {
+  /** The places of the rows that the same transaction replaces. */
+  readonly replaced: ReadonlySet<number>;
+  /** It ends when it has freed this much, or has gone through directories that weigh `budget`. */
+  readonly excess: number;
+  readonly budget: number;
+}
+
 /** What is in the open transaction. */
 interface Written {
   readonly extent: Extent;
@@ -75,14 +84,19 @@ export class Packs {
   #written: Written | null = null;
   #wasRolledBack = false;
 
-  /** Reads all directories. Like every method, it throws if it finds damage. */
+  /** Go through `load` next. */
   constructor(transaction: Transaction, extent: Extent | null, settings: PackSettings) {
     this.#transaction = transaction;
     this.#settings = settings;
     this.#extent = extent;
     this.#index = new PackIndex(extent?.objects ?? 0);
-    if (extent === null) return;
-    for (let number = extent.first; number < extent.next; number += 1) this.#apply(this.#entriesOf(number));
+  }
+
+  /** Reads all directories, one in each step. Like every method, it throws if it finds damage. */
+  *load(): Generator<void> {
+    const { first = 0, next = 0 } = this.#extent ?? {};
+    for (let number = first; number < next; number += 1)
+      yield this.#transaction.guard(() => this.#apply(this.#entriesOf(number)));
   }
 
   #apply(entries: readonly PackEntry[]): void {
@@ -146,10 +160,36 @@ export class Packs {
     }
     const { directoryWeight } = this.#settings;
     const liveBytes = this.#index.liveBytes + addedBytes - replacedBytes;
-    let excess = this.#weight + addedBytes - MOST_GROWTH * liveBytes - FEW_DIRECTORIES * directoryWeight;
+    const excess = this.#weight + addedBytes - MOST_GROWTH * liveBytes - FEW_DIRECTORIES * directoryWeight;
     const changedBytes = Math.max(addedBytes, Math.min(replacedBytes, MOST_FREED_BYTES));
+    const budget = CLEANING_PACE * (changedBytes + directoryWeight);
+    return this.#cleanAndEnd(before, writer, { replaced, excess, budget });
+  }
+
+  /** By how much the rows that are no longer in use exceed what is tolerated. */
+  excessBytes(isDiskFull: boolean): number {
+    const { directoryWeight } = this.#settings;
+    const directories = (this.#extent?.next ?? 0) - (this.#extent?.first ?? 0);
+    const rowBytes = this.#weight - directories * directoryWeight;
+    const growth = isDiskFull ? MOST_GROWTH_WHEN_FULL : MOST_GROWTH;
+    return rowBytes - growth * this.#index.liveBytes - FEW_DIRECTORIES * directoryWeight;
+  }
+
+  /** Like `write` without changes. Null if there is nothing to clean. */
+  clean(isDiskFull: boolean): Extent | null {
+    const excess = this.excessBytes(isDiskFull);
+    if (this.#extent === null || excess <= 0) return null;
+    const writer = new PackWriter(this.#transaction, this.#settings, this.#extent.next);
+    const budget = CLEANING_PACE * this.#settings.directoryBytes;
+    return this.#cleanAndEnd(this.#extent, writer, { replaced: new Set(), excess, budget });
+  }
+
+  #cleanAndEnd(before: Omit<Extent, "objects">, writer: PackWriter, cleaning: Cleaning): Extent {
+    const { directoryWeight } = this.#settings;
+    const { replaced } = cleaning;
     // On a full disk one directory is cleaned, which may be all that fits.
-    const budget = this.#wasRolledBack ? 1 : CLEANING_PACE * (changedBytes + directoryWeight);
+    const budget = this.#wasRolledBack ? 1 : cleaning.budget;
+    let { excess } = cleaning;
     let cleanedWeight = 0;
     let { first } = before;
     for (; first < before.next && excess > 0 && cleanedWeight < budget; first += 1) {

@@ -84,6 +84,11 @@ export function resultIdOf(object: string, command: string, once: string): strin
   return JSON.stringify([object, command, once] satisfies ResultIdFields);
 }
 
+/** How the ids of the results of a type's objects begin. */
+export function resultPrefixOf(type: string): string {
+  return `["${type}/`;
+}
+
 /** The id of the object that was called. */
 export function objectOfResult(resultId: string): string {
   const [object] = JSON.parse(resultId) as ResultIdFields;

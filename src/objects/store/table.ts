@@ -150,6 +150,12 @@ export class Table {
     return rows.map(({ id }) => id).filter((id) => id.startsWith(prefix));
   }
 
+  /** Like `ids`, with the sizes of their records. `prefix` is as for `countIds`. */
+  sizes(prefix: string, after: string, limit: number): Pick<DueRow, "id" | "bytes">[] {
+    const sql = `SELECT id, length(record) AS bytes, ${this.#entries("id")} WHERE id > max(?, ?) AND id < ? ORDER BY id LIMIT ?`;
+    return this.#all(sql, prefix, after, `${prefix}\x80`, limit);
+  }
+
   /** The times of up to `limit` rows whose ids follow `after`, in the order of `ids`. */
   timesAfter(after: string, limit: number): Pick<Row, "id" | "due">[] {
     return this.#all(`SELECT id, due, ${this.#entries("id")} WHERE id > ? ORDER BY id LIMIT ?`, after, limit);

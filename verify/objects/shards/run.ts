@@ -3,9 +3,10 @@
 import { rm } from "node:fs/promises";
 import { SINCE } from "../../../src/base/protocol-versions.js";
 import { Callers } from "../callers.js";
+import { developCarelessly } from "../careless/developer.js";
 import { Causes } from "../causes.js";
 import { injectFault, setWrongYear } from "../faults.js";
-import { cancelSome } from "../pending-work.js";
+import { cancelSome, retrySetAside } from "../pending-work.js";
 import { Readers } from "../readers.js";
 import { drawFirstRelease, drawReleases, finishReleases, rollOut } from "../releases.js";
 import { checkAtRest, type Outcome, runIn, sendRequests } from "../run.js";
@@ -93,6 +94,7 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
   ]);
   if (wreck !== null) await checkWreck(cluster, wreck);
   log.tell("-", "the faults end");
+  retrySetAside(cluster).catch(log.fail);
   await finishReleases(cluster, releases, clients);
   await checkAtRest(cluster, readers);
   await cluster.whole();
@@ -101,6 +103,7 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
   // A backup needs a survivor.
   if (!isCalm && dice.chance(0.12) && cluster.machines.length > 1)
     return { ...(await loseMajority(cluster, clients)), ...clients, release };
+  if (!isCalm && dice.chance(0.3)) await developCarelessly(cluster);
   await tryAtRest(cluster, callers);
   return backup && { ...backup, ...clients, release };
 }

@@ -73,6 +73,10 @@ export class ShardCluster extends Cluster {
     return super.serving.filter(({ machine }) => !wrong.includes(machine));
   }
 
+  override get hasSpareCopy(): boolean {
+    return this.copies >= 3;
+  }
+
   override shardOf({ type, key }: Address): number {
     return shardOf(idOf(type, key), this.shards);
   }

@@ -35,6 +35,20 @@ export interface KeyChanges {
   readonly added: Map<unknown, unknown>;
 }
 
+/** The state that a view belongs to, and what to call it in a report. */
+export interface Owner {
+  readonly state: object;
+  readonly name: string;
+}
+
+/** Tells the views of the running command or query from those that the program has kept from another one. */
+export interface Ownership {
+  /** Of the views that are made now. Null if kept views get no special treatment. */
+  readonly owner: Owner | null;
+  /** What to use in place of a view of `raw` that is used out of turn; null if it is not. */
+  detour(owner: Owner | null, raw: object): object | null;
+}
+
 export function isObject(value: unknown): value is object {
   return typeof value === "object" && value !== null;
 }

@@ -12,7 +12,7 @@ import { ArrayHandler } from "./arrays.js";
 import { Changes } from "./changes.js";
 import { withCloning } from "./cloning.js";
 import { contentOf, fill, isBytes, isSame } from "./content.js";
-import { isObject, type Journal, RAW, resumable } from "./journal.js";
+import { isObject, type Journal, type Owner, type Ownership, RAW, resumable } from "./journal.js";
 import { ObjectHandler } from "./objects.js";
 import { pathTo } from "./path-to.js";
 import { StandIns } from "./stand-ins.js";
@@ -27,7 +27,7 @@ interface Loan {
   readonly kind: number;
 }
 
-export class Recording extends Changes implements Journal {
+export class Recording extends Changes implements Journal, Ownership {
   /** What a command sees in place of an object of the state. */
   readonly #views = makeSlot<unknown>();
   /** The views of maps and sets between two loans, because making one takes long. */
@@ -44,6 +44,7 @@ export class Recording extends Changes implements Journal {
   #state: object | null = null;
   /** About how many values the last command or query has read. */
   reads = 0;
+  owner: Owner | null = null;
 
   constructor() {
     super();
@@ -54,6 +55,10 @@ export class Recording extends Changes implements Journal {
     };
     this.#objects = new Wrappers(new ObjectHandler(this), ports);
     this.#arrays = new Wrappers(new ArrayHandler(this), ports);
+  }
+
+  detour(_owner: Owner | null, _raw: object): object | null {
+    return null;
   }
 
   /** Returns the result of `command`. If it throws, so does this, and `state` is as it was before. */

@@ -1,15 +1,19 @@
 // What commands and queries see in place of a `Map` or `Set` of the state: a real one, whose own methods lead to the
 // state. Libraries such as lodash ask the engine whether something is a map, and would take a proxy for an empty one.
+
+import { makeSlot } from "../slot.js";
 import { MAP } from "../state-format.js";
 import { emptyOf, flawOf } from "../storable.js";
 import { type Collection, type Methods, mapMethods, setMethods, sizeOf } from "./collections.js";
-import { type Journal, RAW, rawOf, resumable } from "./journal.js";
+import { type Journal, type Owner, type Ownership, RAW, rawOf, resumable } from "./journal.js";
 import { INSPECT } from "./wrappers.js";
 
 /** The only real entry. What reads a collection without its methods, like `v8.serialize`, fails on a function. */
 function copyTheCollectionOfTheStateFirst(): void {}
 
 export class StandIns {
+  readonly #journal: Journal & Ownership;
+  readonly #owners = makeSlot<Owner | null>();
   readonly #kind: number;
   readonly #native: Map<unknown, unknown>;
   readonly #properties: PropertyDescriptorMap;
@@ -17,7 +21,7 @@ export class StandIns {
   readonly #names: number;
 
   /** `kind` is that of maps or that of sets. */
-  constructor(journal: Journal, kind: number) {
+  constructor(journal: Journal & Ownership, kind: number) {
     const type = (kind === MAP ? Map : Set) as MapConstructor;
     const methods = (kind === MAP ? { ...mapMethods(journal), ...UPSERTS } : setMethods(journal)) as Methods;
     for (const name of ["keys", "values", "entries", "iterate"]) {
@@ -28,16 +32,25 @@ export class StandIns {
         },
       });
     }
+    const detourOf = (standIn: Collection): object | null =>
+      journal.detour(this.#owners.get(standIn) ?? null, rawOf(standIn) as object);
+    /** The getter of a method, which leads elsewhere if the stand-in is used out of turn. */
+    const getterOf = (key: PropertyKey, method: unknown) =>
+      function (this: Collection): unknown {
+        const detour = detourOf(this);
+        return detour === null ? method : Reflect.get(detour, key).bind(detour);
+      };
+    this.#journal = journal;
     this.#kind = kind;
     this.#native = type.prototype;
     this.#properties = {
       size: {
         get(this: Collection) {
           const raw = rawOf(this) as Collection;
-          return sizeOf(raw, journal.changesOf(raw));
+          return (detourOf(this) as Collection | null)?.size ?? sizeOf(raw, journal.changesOf(raw));
         },
       },
-      [Symbol.iterator]: { value: methods.iterate },
+      [Symbol.iterator]: { get: getterOf(Symbol.iterator, methods.iterate) },
       [INSPECT]: {
         value(this: Map<unknown, unknown>) {
           return new type(this);
@@ -49,7 +62,7 @@ export class StandIns {
       // Methods that the program has added use the others.
       const method = methods[name] ?? (String(value).includes("[native code]") ? unknownMethod(name) : null);
       if (method !== null)
-        this.#properties[name] = { get: () => method, set: hide(name), configurable: true };
+        this.#properties[name] = { get: getterOf(name, method), set: hide(name), configurable: true };
     }
     this.#names = Object.keys(this.#properties).length;
   }
@@ -58,6 +71,7 @@ export class StandIns {
     const standIn = emptyOf(this.#kind) as Map<unknown, unknown> & Set<unknown>;
     if (this.#kind === MAP) standIn.set(copyTheCollectionOfTheStateFirst, null);
     else standIn.add(copyTheCollectionOfTheStateFirst);
+    this.#owners.set(standIn, this.#journal.owner);
     return Object.defineProperty(Object.defineProperties(standIn, this.#properties), RAW, { value: raw });
   }
 

@@ -3,11 +3,13 @@
 import { describeKey } from "../plain.js";
 import { isIndex } from "../storable.js";
 import { MOST_HOLES, SPARSE } from "./content.js";
-import { type Journal, RAW } from "./journal.js";
+import { type Journal, type Owner, type Ownership, RAW } from "./journal.js";
+
+const OWNER: unique symbol = Symbol("owner");
 
 type Fields = Record<PropertyKey, unknown>;
 /** It has `RAW` until it is locked; from then on it has the fields themselves. */
-type Shadow = Fields & { [RAW]?: Fields };
+type Shadow = Fields & { [RAW]?: Fields; [OWNER]?: Owner | null };
 
 /** Node.js prints the target of a proxy, unless that has this method. */
 export const INSPECT: unique symbol = Symbol.for("nodejs.util.inspect.custom");
@@ -25,7 +27,7 @@ class ArrayShadow extends Array<unknown> {
 }
 
 export interface WrapperPorts {
-  readonly journal: Journal;
+  readonly journal: Journal & Ownership;
   /** Throws an error that begins with the path of the object behind `view`. */
   refuse(view: unknown, what: string): never;
   /** The wrapper of `raw` is frozen, sealed or not extensible, and must not outlast the command. */
@@ -48,26 +50,40 @@ export class Wrappers implements ProxyHandler<Shadow> {
   wrap(raw: object): object {
     const shadow = (Array.isArray(raw) ? new ArrayShadow() : new ObjectShadow()) as unknown as Shadow;
     shadow[RAW] = raw as Fields;
+    shadow[OWNER] = this.#ports.journal.owner;
     return new Proxy(shadow, this);
   }
 
+  #detour(shadow: Shadow): object | null {
+    const owner = shadow[OWNER];
+    return owner ? this.#ports.journal.detour(owner, rawBehind(shadow)) : null;
+  }
+
   get(shadow: Shadow, key: string | symbol, receiver: unknown): unknown {
+    const detour = this.#detour(shadow);
+    if (detour !== null) return Reflect.get(detour, key);
     const raw = shadow[RAW];
     if (raw !== undefined) return this.#inner.get!(raw, key, receiver);
     return key === RAW ? locked.get(shadow) : shadow[key];
   }
 
   has(shadow: Shadow, key: string | symbol): boolean {
+    const detour = this.#detour(shadow);
+    if (detour !== null) return Reflect.has(detour, key);
     const raw = shadow[RAW];
     return raw === undefined ? key in shadow : (this.#inner.has?.(raw, key) ?? key in raw);
   }
 
   ownKeys(shadow: Shadow): ArrayLike<string | symbol> {
+    const detour = this.#detour(shadow);
+    if (detour !== null) return Reflect.ownKeys(detour);
     const raw = shadow[RAW];
     return raw === undefined ? Reflect.ownKeys(shadow) : (this.#inner.ownKeys?.(raw) ?? Reflect.ownKeys(raw));
   }
 
   getOwnPropertyDescriptor(shadow: Shadow, key: string | symbol): PropertyDescriptor | undefined {
+    const detour = this.#detour(shadow);
+    if (detour !== null) return Reflect.getOwnPropertyDescriptor(detour, key);
     const raw = shadow[RAW];
     if (raw === undefined) return Reflect.getOwnPropertyDescriptor(shadow, key);
     return this.#inner.getOwnPropertyDescriptor!(raw, key);
@@ -78,6 +94,8 @@ export class Wrappers implements ProxyHandler<Shadow> {
   }
 
   set(shadow: Shadow, key: string | symbol, value: unknown, receiver: unknown): boolean {
+    const detour = this.#detour(shadow);
+    if (detour !== null) return Reflect.set(detour, key, value);
     const raw = rawBehind(shadow);
     // An object that has this one as its prototype gets a field of its own.
     if (this.#ports.journal.shown(raw) !== receiver) return Reflect.set({}, key, value, receiver);
@@ -87,12 +105,16 @@ export class Wrappers implements ProxyHandler<Shadow> {
   }
 
   deleteProperty(shadow: Shadow, key: string | symbol): boolean {
+    const detour = this.#detour(shadow);
+    if (detour !== null) return Reflect.deleteProperty(detour, key);
     this.#ports.journal.willChange();
     if (shadow[RAW] === undefined && !Reflect.deleteProperty(shadow, key)) return false;
     return this.#inner.deleteProperty!(rawBehind(shadow), key);
   }
 
   defineProperty(shadow: Shadow, key: string | symbol, descriptor: PropertyDescriptor): boolean {
+    const detour = this.#detour(shadow);
+    if (detour !== null) return Reflect.defineProperty(detour, key, descriptor);
     const raw = rawBehind(shadow);
     const isLocked = shadow[RAW] === undefined;
     const after = { ...this.getOwnPropertyDescriptor(shadow, key), ...descriptor };
@@ -126,6 +148,7 @@ export class Wrappers implements ProxyHandler<Shadow> {
       Reflect.defineProperty(shadow, key, this.getOwnPropertyDescriptor(shadow, key)!);
     }
     delete shadow[RAW];
+    delete shadow[OWNER];
     locked.set(shadow, raw);
     this.#ports.onLocked(raw);
     Reflect.setPrototypeOf(shadow, Reflect.getPrototypeOf(raw));

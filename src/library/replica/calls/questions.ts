@@ -29,6 +29,10 @@ export const Topic = {
   tasks: 7,
   /** Which replica may write: see `sqlite/database/sessions/lock-keeper.ts`. */
   writeLock: 8,
+  /** A query of an object, from a node with an older program: see `objects/node/deploys/forwarded-queries.ts`. */
+  objectQueries: 12,
+  /** To any member. Which shapes of objects its program expects: see `objects/node/deploys/fitting-leader.ts`. */
+  shapes: 13,
   /** To any member. Whose state to keep: see `health/kept-state.ts`. */
   keptState: 16,
   /** To any member. Its time of day: see `time/cluster-clock.ts`. */

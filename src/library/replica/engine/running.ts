@@ -350,7 +350,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       questions,
       clock,
       catchUp: () => reads.catchUp(clock.now()),
-      isFit: () => this.#isFitToLead,
+      isFit: () => this.#isFitToLead && this.wantsToLead(),
       onBroken: (error) => events.onBroken(error),
     });
   }
@@ -467,6 +467,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
       },
     });
   }
+
+  /** While it returns false, this replica does not claim the leadership for its priority. */
+  wantsToLead = (): boolean => true;
 
   get #isFitToLead(): boolean {
     const { peers, opened } = this.#joined;

@@ -1,11 +1,11 @@
 // Runs an object's first alarm. Rule: it is deleted in the same step, and if it fails it only gets a later time.
 import { copyOf } from "../../../library/machine/copy.js";
 import type { Alarm } from "../../store/records.js";
-import { ObjectFailed } from "../object-failed.js";
+import { ObjectFailed, SET_ASIDE } from "../object-failed.js";
 import type { DueAlarm } from "../operations.js";
 import { withAlarm } from "./command-context.js";
 import { NO_ALARMS, prepare, runCommand } from "./commands.js";
-import { noteFailure } from "./failures.js";
+import { noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
 import { isInterruption, NotRun, type Run, retryAt } from "./run.js";
 
 /** Returns what is to be reported. */
@@ -23,20 +23,34 @@ export function runAlarm(run: Run, { id, time: dueBy, only }: DueAlarm): ObjectF
   } catch (error) {
     if (isInterruption(error)) throw error;
     const cause = error instanceof NotRun ? error.cause : error;
-    postpone(run, { id, time });
-    noteFailure(run, { kind: "alarm", object: id, id: command }, cause);
+    const failure = failAlarm(run, { id, time }, command, cause);
     const isOfMigration = error instanceof NotRun && cause instanceof ObjectFailed;
-    return isOfMigration ? cause : new ObjectFailed("ALARM_FAILED", id, `the alarm ${command}`, cause);
+    return isOfMigration && !setsAside(run, cause) ? cause : failure;
   }
 }
 
+/** Puts off the object's first alarm, which is due and has this command. Returns what is to be reported. */
+export function failAlarm(run: Run, due: DueAlarm, command: string, cause: unknown): ObjectFailed {
+  const isSetAside = setsAside(run, cause);
+  postpone(run, due, isSetAside);
+  noteFailure(run, { kind: "alarm", object: due.id, id: command }, cause);
+  return new ObjectFailed(
+    "ALARM_FAILED",
+    due.id,
+    `the alarm ${command}`,
+    cause,
+    isSetAside ? SET_ASIDE : undefined,
+  );
+}
+
 /** Counts a failure of the object's first alarm, if it is due. */
-export function postpone(run: Run, due: DueAlarm): void {
+export function postpone(run: Run, due: DueAlarm, isSetAside = false): void {
   const alarm = dueAlarm(run, due);
   const object = run.draft.get(due.id);
   if (alarm === null || object === null) return;
   const { failures } = alarm;
-  const later: Alarm = { ...alarm, at: retryAt(due.time, failures), failures: failures + 1 };
+  const at = isSetAside ? SET_ASIDE_UNTIL : retryAt(due.time, failures);
+  const later: Alarm = { ...alarm, at, failures: failures + 1 };
   run.draft.putObject(due.id, { ...object, alarms: withAlarm(object.alarms, later) });
 }
 

@@ -3,6 +3,7 @@
 import { limitedBytes, resultIdOf } from "../../store/records.js";
 import type { Call, RoutedCall } from "../operations.js";
 import { type Packed, pack, refusalRecord, resultRecord, unpack } from "../outcomes.js";
+import { encodePlainly } from "./classes.js";
 import { type Done, prepare, runCommand } from "./commands.js";
 import { keepResult, keptResult } from "./pins.js";
 import { isInterruption, NotRun, type Run } from "./run.js";
@@ -25,12 +26,18 @@ export const AS_THEY_ARE: Endings<unknown> = {
   },
 };
 
+const packedResult = (result: unknown): Packed => pack(result, "the result of a command", limitedBytes);
+const keptRecord = (result: unknown): Uint8Array => resultRecord(result, "the result of a call with once");
+
 /** With shards, an outcome is only what can be sent to another node. */
 export const PACKED: Endings<Packed> = {
   repeated: (record) => record.slice(),
-  returned: (result) => pack(result, "the result of a command", limitedBytes),
+  returned: (result) => encodePlainly(result, packedResult),
   refused: refusalRecord,
 };
+
+/** Synod 0.4.0 refuses a command whose result has a class, and its logs must give the same state. */
+const PACKED_AS_LOGGED: Endings<Packed> = { ...PACKED, returned: packedResult };
 
 /** Throws `NotRun`, and interruptions. */
 export function runCall<T>(run: Run, { id, command, once, argument }: Call, endings: Endings<T>): T {
@@ -42,7 +49,13 @@ export function runCall<T>(run: Run, { id, command, once, argument }: Call, endi
     return runCommand(run, { id, command, argument }, (result, done) => {
       const ending = endings.returned(result, done);
       if (resultId !== null)
-        keepResult(run, id, once, resultId, resultRecord(result, "the result of a call with once"));
+        keepResult(
+          run,
+          id,
+          once,
+          resultId,
+          run.isLogged ? keptRecord(result) : encodePlainly(result, keptRecord),
+        );
       return ending;
     });
   } catch (error) {
@@ -54,5 +67,5 @@ export function runCall<T>(run: Run, { id, command, once, argument }: Call, endi
 
 /** A logged call that may arrive several times, through any member. Also throws `Forgotten`. */
 export function runRouted(run: Run, { ticket, call }: RoutedCall): Packed {
-  return run.draft.sessions.once(ticket, run.now, () => runCall(run, call, PACKED));
+  return run.draft.sessions.once(ticket, run.now, () => runCall(run, call, PACKED_AS_LOGGED));
 }

@@ -5,17 +5,18 @@ import { bytesEqual } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
 import { copyOf } from "../../../library/machine/copy.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
+import { StateNotWritable } from "../../../library/machine/machine.js";
 import { OBJECT } from "../../../library/machine/state-format.js";
 import { FOREIGN, flawOf, kindOf } from "../../../library/machine/storable.js";
 import { objectIn, objectRecord } from "../../store/records.js";
 import type { Rerun } from "../batch.js";
-import { shapeOf } from "../catalog.js";
+import { type CatalogEntry, shapeOf } from "../catalog.js";
 import { type Packed, pack, packedBytes, refusalFields, refusalIn, refusalRecord } from "../outcomes.js";
 import { randomFrom } from "../seeds.js";
 import type { Original } from "../tasks.js";
 import { wishesFrom } from "./command-context.js";
 import { type Done, type Invocation, invoke, NO_ALARMS } from "./commands.js";
-import { entryOf, type Program } from "./run.js";
+import type { Program } from "./run.js";
 
 /** It is part of one entry of the log. */
 const MOST_RESULT_BYTES = 16 << 20;
@@ -70,6 +71,20 @@ function shallowPlainForm(value: object, plain: (part: unknown) => unknown): unk
   return Object.fromEntries(Object.entries(value).map(([name, part]) => [name, plain(part)]));
 }
 
+/** Encodes the value, or its plain form if it has more than a record can hold. */
+export function encodePlainly<Encoded>(value: unknown, encode: (plain: unknown) => Encoded): Encoded {
+  try {
+    return encode(value);
+  } catch (error) {
+    if (!(error instanceof TypeError && error.cause instanceof StateNotWritable)) throw error;
+    return encode(plainFormOf(value));
+  }
+}
+
+export function packAnswer(answer: unknown): Packed {
+  return encodePlainly(answer, (plain) => pack(plain, "the answer to a query"));
+}
+
 export function packPlainForm(result: unknown): Packed {
   return packResult(plainFormOf(result));
 }
@@ -89,16 +104,16 @@ export function classNameOf(thrown: unknown): string | null {
   return thrown instanceof Error ? thrown.constructor.name : null;
 }
 
-/** `record` is the object's before the command. Null if this program does something else than the leader's did. */
+/** `entry` and `record` are from before the command. Null if this program does something else than the leader's did. */
 export function originalOf(
   program: Program,
+  entry: CatalogEntry,
   invocation: Invocation,
   record: Uint8Array | null,
   { now, seed, className, sumAfter }: Rerun,
   outcome: Packed,
 ): Original | null {
   const object = record && objectIn(record);
-  const entry = entryOf(program, invocation.id);
   const state = object?.state ?? (stateIn(entry.initial) as object);
   const run = { program, now, random: randomFrom(seed ?? [0, 0, 0, 0]), isLogged: false };
   const isOutcome = (packed: Packed): boolean =>

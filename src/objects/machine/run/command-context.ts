@@ -25,12 +25,14 @@ export interface Wishes {
   /** Of the effects and the messages. */
   bytes: number;
   isRemoved: boolean;
+  /** The command has returned or thrown, so its context does nothing any more. */
+  hasEnded: boolean;
   /** No alarm is set before this time, so that one which keeps setting itself lets the others run. */
   readonly earliest: number;
 }
 
 export function wishesFrom(alarms: readonly Alarm[], earliest: number): Wishes {
-  return { alarms, effects: [], messages: [], bytes: 0, isRemoved: false, earliest };
+  return { alarms, effects: [], messages: [], bytes: 0, isRemoved: false, hasEnded: false, earliest };
 }
 
 export function contextFor(
@@ -44,12 +46,18 @@ export function contextFor(
   const check = (kind: "command" | "effect", name: string): void => {
     if (!entry[`${kind}s`].includes(name)) checkName(typeIn(id), kind, name, names);
   };
+  // Throwing would end the process, because nobody awaits code that runs after its command.
+  const isLate = (method: string): boolean => {
+    if (wishes.hasEnded) program.onLateUse(id, `a call of ${method}`);
+    return wishes.hasEnded;
+  };
   return {
     key: keyIn(id),
     now,
     random,
     version: entry.version,
     schedule(command, at, argument) {
+      if (isLate("schedule")) return;
       check("command", command);
       if (typeof at !== "number" || !(at <= LAST_TIME))
         throw new TypeError(
@@ -64,13 +72,16 @@ export function contextFor(
       });
     },
     cancel(command) {
+      if (isLate("cancel")) return;
       if (!wishes.alarms.some((alarm) => alarm.command === command)) check("command", command);
       wishes.alarms = wishes.alarms.filter((alarm) => alarm.command !== command);
     },
     remove() {
+      if (isLate("remove")) return;
       wishes.isRemoved = true;
     },
     effect(name, argument) {
+      if (isLate("effect")) return;
       check("effect", name);
       const effect: Effect = { object: id, name, failures: 0, argument: dataOf(name, argument) };
       const record = effectRecord(effect, limitedBytes);
@@ -78,6 +89,7 @@ export function contextFor(
       wishes.bytes += record.length + ROW_BYTES;
     },
     send(type: string, key: string, command: string, given?: unknown, options: SendOptions = {}) {
+      if (isLate("send")) return;
       if (isLogged) throw new TypeError("send needs Synod 0.5.0 or later on all nodes: finish the upgrade");
       const receiver = program.types.get(type);
       if (receiver === undefined)

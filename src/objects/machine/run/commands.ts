@@ -1,18 +1,20 @@
 // The one way to run a command of the program, for a call, an alarm or a message: `prepare`, and then `runCommand`.
 import { stateIn } from "../../../library/machine/json-state.js";
 import { MachineMismatch } from "../../../library/machine/machine.js";
-import { APPLY_IS_ASYNC, isPromise } from "../../../library/machine/synchronous.js";
+import { isPromise } from "../../../library/machine/synchronous.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { type Alarm, limitedBytes, type ObjectValue, objectRecord } from "../../store/records.js";
 import { shapeOf } from "../catalog.js";
 import { typeIn } from "../ids.js";
 import { missingCommand } from "../missing-command.js";
 import { ObjectFailed } from "../object-failed.js";
+import { USE_AN_EFFECT } from "../object-type.js";
 import { checkName, checkSize, contextFor, type Wishes, wishesFrom } from "./command-context.js";
 import { forgetAlarmFailures } from "./failures.js";
+import { limited } from "./limits.js";
 import { migratedCopy } from "./migrations.js";
 import { checkRoom, post } from "./queues.js";
-import { entryOf, limited, NotRun, newId, Outdated, type Run } from "./run.js";
+import { entryOf, NotRun, newId, Outdated, type Run } from "./run.js";
 
 export const NO_ALARMS: readonly Alarm[] = [];
 
@@ -112,9 +114,14 @@ export function invoke(
     );
   }
   const context = contextFor(wishes, id, run);
-  return recording.run(state, (view) => {
-    const given = guard(() => method(view as never, argument as never, context as never));
-    if (isPromise(given)) throw new TypeError(APPLY_IS_ASYNC);
-    return given;
-  });
+  try {
+    return recording.runOn(id, state, (view) => {
+      const given = guard(() => method(view as never, argument as never, context as never));
+      if (isPromise(given))
+        throw new TypeError(`the command ${command} has returned a promise: ${USE_AN_EFFECT}`);
+      return given;
+    });
+  } finally {
+    wishes.hasEnded = true;
+  }
 }

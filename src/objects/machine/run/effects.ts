@@ -1,7 +1,7 @@
 // Records how an attempt of an effect has ended.
 import { effectIn, effectRecord } from "../../store/records.js";
 import type { FailedEffect } from "../operations.js";
-import { forgetFailure, noteFailure } from "./failures.js";
+import { forgetFailure, noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
 import { type Run, retryAt } from "./run.js";
 
 /** Returns whether it was pending. */
@@ -14,11 +14,12 @@ export function deleteEffect(run: Run, id: string): boolean {
   return true;
 }
 
-export function retryEffect(run: Run, { id, time }: FailedEffect, error: string): void {
+export function retryEffect(run: Run, { id, time }: FailedEffect, error: unknown): void {
   const row = run.draft.row("effects", id);
   if (row === null) return;
   const effect = effectIn(row.record);
   const { object, failures } = effect;
-  run.draft.put("effects", id, retryAt(time, failures), effectRecord({ ...effect, failures: failures + 1 }));
+  const due = setsAside(run, error) ? SET_ASIDE_UNTIL : retryAt(time, failures);
+  run.draft.put("effects", id, due, effectRecord({ ...effect, failures: failures + 1 }));
   noteFailure(run, { kind: "effect", object, id }, error);
 }

@@ -2,19 +2,37 @@
 import { messageOf } from "../../../base/thrown.js";
 import { failureIdOf, recordOf } from "../../store/message-records.js";
 import type { Alarm } from "../../store/records.js";
+import { ObjectFailed } from "../object-failed.js";
 import type { WorkName } from "../tasks.js";
+import { TookTooLong } from "../time-limit.js";
 import type { Run } from "./run.js";
 
 const MOST_TEXT = 500;
 
-export function noteFailure({ draft, isLogged }: Run, work: WorkName, thrown: unknown): void {
-  if (isLogged) return;
-  draft.put(
-    "notes",
-    failureIdOf(work),
-    null,
-    recordOf({ ...work, error: messageOf(thrown).slice(0, MOST_TEXT) }),
-  );
+/** When work that is set aside is due: at the latest time of a `Date`. */
+export const SET_ASIDE_UNTIL = 8.64e15;
+
+/** Stands for the error of a command that has ended or frozen the processes that ran it. */
+export class KilledLeaders extends Error {
+  override readonly message = "leaders have died while they ran it, perhaps for lack of memory";
+  readonly code = "KILLED_LEADERS";
+}
+
+/** Whether work that has failed with this error would harm other objects if it were retried by itself (O12). */
+export function setsAside({ program }: Run, thrown: unknown): boolean {
+  const cause = thrown instanceof ObjectFailed ? thrown.cause : thrown;
+  return program.knowsSafeDeploys && (cause instanceof TookTooLong || cause instanceof KilledLeaders);
+}
+
+export function errorTextOf(thrown: unknown): string {
+  return messageOf(thrown).slice(0, MOST_TEXT);
+}
+
+export function noteFailure(run: Run, work: WorkName, thrown: unknown): void {
+  if (run.isLogged) return;
+  const isSetAside = setsAside(run, thrown);
+  const failure = { ...work, error: errorTextOf(thrown), ...(isSetAside && { isSetAside }) };
+  run.draft.put("notes", failureIdOf(work), null, recordOf(failure));
 }
 
 export function forgetFailure({ draft, isLogged }: Run, work: WorkName): void {

@@ -7,9 +7,11 @@ import { stateIn } from "../../../library/machine/json-state.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import {
   contentOf,
+  DEAD_PREFIX,
   type Message,
   messagesIn,
   noteOf,
+  type Queue,
   type QueuedMessage,
   RECEIPT_PREFIX,
   type Receipt,
@@ -17,11 +19,11 @@ import {
 } from "../../store/message-records.js";
 import { describeId, keyIn, typeIn } from "../ids.js";
 import type { Refusal } from "../json-object.js";
-import { ObjectFailed } from "../object-failed.js";
+import { KEPT_AS_DEAD_LETTER, ObjectFailed, SET_ASIDE } from "../object-failed.js";
 import { refusalFields } from "../outcomes.js";
 import type { FullInboxes, Fullness, Parcel } from "../tasks.js";
 import { prepare, runCommand } from "./commands.js";
-import { forgetFailure, noteFailure } from "./failures.js";
+import { errorTextOf, forgetFailure, noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
 import { append, fullnessOf, NoRoom, post, takeOut } from "./queues.js";
 import { isInterruption, NotRun, newId, type Run, retryAt } from "./run.js";
 
@@ -73,17 +75,33 @@ export function receive(run: Run, id: string, mostFailures: number): ObjectFaile
     return null;
   } catch (error) {
     if (isInterruption(error)) throw error;
-    const what = `the message ${command} from ${describeId(message.from)}`;
-    if (error instanceof NotRun || message.isReturn) {
-      const cause = error instanceof NotRun ? error.cause : error;
-      const due = retryAt(run.time, inbox.failures, LONGEST_RETRY_MS);
-      const distance = error instanceof NoRoom ? error.distance + 1 : 1;
-      draft.put("inboxes", id, due, recordOf({ ...inbox, failures: inbox.failures + 1, distance }));
-      noteFailure(run, { kind: "message", object: id, id: message.id }, cause);
-      return new ObjectFailed("MESSAGE_FAILED", id, what, cause);
-    }
-    return refuse(run, queued, error) ? null : new ObjectFailed("MESSAGE_REFUSED", id, what, error);
+    if (error instanceof NotRun || message.isReturn) return blockInbox(run, inbox, message, error);
+    return refuse(run, queued, error) ? null : keepDeadLetter(run, message, error);
   }
+}
+
+/** Puts off the inbox's first message, and so all behind it. Returns what is to be reported. */
+export function blockInbox(run: Run, inbox: Queue, message: Message, error: unknown): ObjectFailed {
+  const { to, id } = message;
+  const cause = error instanceof NotRun ? error.cause : error;
+  const isSetAside = setsAside(run, cause);
+  const due = isSetAside ? SET_ASIDE_UNTIL : retryAt(run.time, inbox.failures, LONGEST_RETRY_MS);
+  const distance = error instanceof NoRoom ? error.distance + 1 : 1;
+  run.draft.put("inboxes", to, due, recordOf({ ...inbox, failures: inbox.failures + 1, distance }));
+  noteFailure(run, { kind: "message", object: to, id }, cause);
+  return new ObjectFailed("MESSAGE_FAILED", to, describe(message), cause, isSetAside ? SET_ASIDE : undefined);
+}
+
+/** Returns what is to be reported. */
+function keepDeadLetter({ program, draft }: Run, message: Message, error: unknown): ObjectFailed {
+  const { to, id } = message;
+  if (!program.knowsSafeDeploys) return new ObjectFailed("MESSAGE_REFUSED", to, describe(message), error);
+  draft.put("notes", DEAD_PREFIX + id, null, recordOf({ object: to, message, error: errorTextOf(error) }));
+  return new ObjectFailed("MESSAGE_REFUSED", to, describe(message), error, KEPT_AS_DEAD_LETTER);
+}
+
+function describe({ command, from }: Message): string {
+  return `the message ${command} from ${describeId(from)}`;
 }
 
 /** Removes the message from its inbox. Returns whether its sender will be told. */

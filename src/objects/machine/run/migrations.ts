@@ -1,13 +1,15 @@
 // Brings the state of an object to the shape that the catalog asks for.
 import { copyOf } from "../../../library/machine/copy.js";
 import { stateIn } from "../../../library/machine/json-state.js";
+import { MAP, OBJECT, SET } from "../../../library/machine/state-format.js";
+import { kindOf } from "../../../library/machine/storable.js";
 import { isPromise } from "../../../library/machine/synchronous.js";
 import { limitedBytes, type ObjectValue, objectRecord } from "../../store/records.js";
 import type { CatalogEntry } from "../catalog.js";
 import { keyIn, typeIn } from "../ids.js";
 import { ObjectFailed } from "../object-failed.js";
 import type { Migrated } from "../operations.js";
-import { NeedsMoreTime, type Program, type Run } from "./run.js";
+import { NeedsMoreTime, NotRun, type Program, type Run } from "./run.js";
 
 /** Calls each migration through `guard`. Throws `ObjectFailed`. */
 export function migratedCopy(
@@ -23,13 +25,17 @@ export function migratedCopy(
     const migration = program.types.get(typeIn(id))?.migrations[number];
     try {
       if (migration === undefined) throw new Error("the program no longer has it");
-      program.recording.run(state, (view) => {
-        if (isPromise(guard(() => migration(view, { key: keyIn(id) }))))
-          throw new TypeError("it must not be async");
+      const { recording } = program;
+      recording.runOn(id, state, (view) => {
+        const result = guard(() => migration(view, { key: keyIn(id) }));
+        if (isPromise(result)) throw new TypeError("it must not be async");
+        // An assignment in an arrow function returns a part of the state, and `map` a list. Neither does any harm.
+        if ([OBJECT, MAP, SET, kindOf(state)].includes(kindOf(result)) && recording.held(result) === result)
+          throw new TypeError("it has returned a new state, but must change the one that it is given");
       });
       objectRecord({ shape: number, alarms, state }, limitedBytes);
     } catch (error) {
-      if (error instanceof NeedsMoreTime) throw error;
+      if (error instanceof NeedsMoreTime || error instanceof NotRun) throw error;
       throw new ObjectFailed("MIGRATION_FAILED", id, `migration ${number}`, error);
     }
   }

@@ -1,18 +1,23 @@
 // What an operator can do to objects without a command of theirs.
 import { unreachable } from "../../../base/assert.js";
-import { messagesIn } from "../../store/message-records.js";
-import { idOf } from "../ids.js";
+import {
+  DEAD_PREFIX,
+  type DeadLetter,
+  type Failure,
+  failureIdOf,
+  messagesIn,
+  noteOf,
+} from "../../store/message-records.js";
 import type { WorkName } from "../tasks.js";
+import { withAlarm } from "./command-context.js";
 import { NO_ALARMS } from "./commands.js";
 import { deleteEffect } from "./effects.js";
-import { forgetAlarmFailures } from "./failures.js";
+import { forgetAlarmFailures, noteFailure } from "./failures.js";
 import { refuse } from "./messages.js";
-import { NotRun, type Run } from "./run.js";
+import { post } from "./queues.js";
+import type { Run } from "./run.js";
 
-/** How many objects, and how many messages, one task deletes. */
-const PURGED = 256;
-
-function canceled(message: string): Error {
+export function canceled(message: string): Error {
   return Object.assign(new Error(message), { code: "CANCELED" });
 }
 
@@ -24,6 +29,7 @@ export function cancel(run: Run, { kind, object, id }: WorkName): boolean {
     case "effect":
       return deleteEffect(run, id);
     case "message":
+      if (takeDeadLetter(run, id) !== null) return true;
       for (const queued of messagesIn(run.draft, "inboxes", object)) {
         if (queued.message.id !== id) continue;
         refuse(run, queued, canceled("the message was canceled"));
@@ -44,30 +50,37 @@ function cancelAlarm(run: Run, id: string, command: string): boolean {
   return true;
 }
 
-/** Deletes some objects of a type that no node has any more, and refuses some messages to them. */
-export function purge(run: Run, type: string): boolean {
-  const { program, draft } = run;
-  if (program.types.has(type) || (program.catalog.entries.get(type)?.commands.length ?? 0) > 0)
-    throw new NotRun(typeInUse(type));
-  const prefix = idOf(type, "");
-  const { objects, inboxes } = draft.store.database;
-  const ids = objects.ids(prefix, prefix, PURGED);
-  for (const id of ids) {
-    forgetAlarmFailures(run, id, draft.get(id)?.alarms ?? NO_ALARMS, NO_ALARMS);
-    draft.delete("objects", id);
+/** Makes failed work due now. A dead letter goes to the end of its inbox. Returns whether there was such work. */
+export function retry(run: Run, work: WorkName): boolean {
+  const { draft, time } = run;
+  const { kind, object, id } = work;
+  const letter = kind === "message" ? takeDeadLetter(run, id) : null;
+  if (letter !== null) {
+    post(run, letter.message);
+    return true;
   }
-  const receivers = inboxes.ids(prefix, prefix, PURGED);
-  let left = PURGED;
-  for (const id of receivers) {
-    for (const queued of messagesIn(draft, "inboxes", id)) {
-      if (left === 0) return true;
-      left -= 1;
-      refuse(run, queued, canceled(`the type ${type} was deleted`));
-    }
-  }
-  return ids.length + receivers.length > 0;
+  const failure = noteOf<Failure>(draft, failureIdOf(work));
+  if (failure === null) return false;
+  // It is no longer set aside.
+  noteFailure(run, work, failure.error);
+  if (kind === "effect") return makeDue(run, "effects", id);
+  if (kind === "message") return makeDue(run, "inboxes", object);
+  const value = draft.get(object);
+  const alarm = value?.alarms.find(({ command }) => command === id);
+  if (value === null || alarm === undefined) return false;
+  draft.putObject(object, { ...value, alarms: withAlarm(value.alarms, { ...alarm, at: time }) });
+  return true;
 }
 
-export function typeInUse(type: string): TypeError {
-  return new TypeError(`${type} is still in use: first run a program without it on all nodes`);
+/** Returns whether the row exists. */
+export function makeDue({ draft, time }: Run, table: "effects" | "inboxes", id: string): boolean {
+  const row = draft.row(table, id);
+  if (row !== null) draft.put(table, id, time, row.record.slice());
+  return row !== null;
+}
+
+function takeDeadLetter({ draft }: Run, id: string): DeadLetter | null {
+  const letter = noteOf<DeadLetter>(draft, DEAD_PREFIX + id);
+  if (letter !== null) draft.delete("notes", DEAD_PREFIX + id);
+  return letter;
 }

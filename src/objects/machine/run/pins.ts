@@ -1,6 +1,9 @@
 // Keeps the results of calls with `once`. Rule: if that has the id of an effect, the result expires only after the
 // effect has ended, because until then the effect may call again, however long the cluster or its service is down (O8).
 import { noteOf, PIN_PREFIX, type Pin, recordOf } from "../../store/message-records.js";
+import { resultIdOf } from "../../store/records.js";
+import type { Call } from "../operations.js";
+import { isRefusal } from "../outcomes.js";
 import { entryOf, type Run } from "./run.js";
 
 /** The time and the count of `newId`. The lookahead finds matches that overlap. */
@@ -41,6 +44,16 @@ export function reviewPin(run: Run, id: string, isEffectPending: boolean): void 
   const result = draft.row("results", pin.result);
   if (result !== null) draft.put("results", pin.result, until, result.record.slice());
   draft.delete("notes", id);
+}
+
+/** Lets the next attempt of an effect run the command again, which a rollback may have corrected by then (O11). */
+export function forgetRefusal(run: Run, { id, command, once }: Omit<Call, "argument">): boolean {
+  const resultId = resultIdOf(id, command, once);
+  const record = keptResult(run, resultId);
+  if (record === null || !isRefusal(record)) return false;
+  run.draft.delete("results", resultId);
+  run.draft.delete("notes", PIN_PREFIX + resultId);
+  return true;
 }
 
 function expiryOf({ program, now }: Run, object: string): number {

@@ -2,13 +2,13 @@
 // tasks; for a command that Synod 0.4.0 has logged, every copy does.
 import { assert } from "../../../base/assert.js";
 import { MachineMismatch, StateCorrupt } from "../../../library/machine/machine.js";
-import { Recording } from "../../../library/machine/recording/recording.js";
 import type { Catalog, CatalogEntry } from "../catalog.js";
 import type { Draft } from "../draft.js";
 import { typeIn } from "../ids.js";
+import type { ObjectRecording } from "../object-recording.js";
 import type { Types } from "../object-type.js";
 import type { FullInboxes } from "../tasks.js";
-import { type Stopwatch, TookTooLong, within } from "../time-limit.js";
+import type { Stopwatch } from "../time-limit.js";
 
 const FIRST_RETRY_MS = 1000;
 export const LONGEST_RETRY_MS = 3_600_000;
@@ -27,13 +27,17 @@ export interface Program {
   /** Those of other shards, as far as this node has heard. */
   readonly fullInboxes: FullInboxes;
   readonly stopwatch: Stopwatch;
-  recording: Recording;
+  recording: ObjectRecording;
+  /** `Objects` describes these two. */
+  readonly knowsSafeDeploys: boolean;
+  onLateUse(id: string, what: string): void;
 }
 
 export interface TimeLimit {
-  readonly ms: number;
-  /** A function that is stopped has failed. Otherwise the whole task is, and will get more time. */
-  readonly isFinal: boolean;
+  /** Too short to lose the leadership. A task that reaches it is stopped, and will get more time. */
+  readonly shortMs: number;
+  /** Takes its place under a reservation, and is null otherwise. A function that reaches it has failed. */
+  readonly finalMs: number | null;
 }
 
 export interface Run {
@@ -84,21 +88,6 @@ export function entryOf({ catalog }: Program, id: string): CatalogEntry {
   const entry = catalog.entries.get(typeIn(id));
   assert(entry !== undefined, "no command runs before its type is in the catalog");
   return entry;
-}
-
-/** Calls a function of the program on a state of object `id`, within the time limit of `command`. */
-export function limited<T>(run: Run, id: string, command: string, work: () => T): T {
-  const limit = run.limitOf(id, command);
-  if (limit === null) return work();
-  try {
-    return within(run.program.stopwatch, limit.ms, work);
-  } catch (error) {
-    if (!(error instanceof TookTooLong)) throw error;
-    // It may have been stopped in the middle of noting a change.
-    run.program.recording = new Recording();
-    run.draft.reload(id);
-    throw limit.isFinal ? error : new NeedsMoreTime();
-  }
 }
 
 /** The count alone would repeat in another cluster, and after a restore. `pins.ts` recognizes these ids. */

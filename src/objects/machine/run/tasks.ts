@@ -10,13 +10,15 @@ import type { TaskRandom } from "../seeds.js";
 import type { CallTask, Original, Task } from "../tasks.js";
 import { TookTooLong } from "../time-limit.js";
 import { runAlarm } from "./alarms.js";
+import { beginAttempt, beginEffect, effectSurvived, endAttempt } from "./attempts.js";
 import { type Endings, PACKED, runCall } from "./calls.js";
 import { classNameOf, isPlainData, packPlainForm, packResult, sumOf } from "./classes.js";
 import type { Done } from "./commands.js";
 import { deleteEffect, retryEffect } from "./effects.js";
 import { accept, dropDelivered, receive } from "./messages.js";
-import { cancel, purge } from "./operator.js";
-import { reviewPin } from "./pins.js";
+import { cancel, makeDue, retry } from "./operator.js";
+import { forgetRefusal, reviewPin } from "./pins.js";
+import { orphan, purge } from "./purging.js";
 import type { Run } from "./run.js";
 
 const NO_RECORD = new Uint8Array(0);
@@ -53,10 +55,24 @@ export function perform(run: TaskRun, task: Task): unknown {
       return purge(run, task.type);
     case "reviewPin":
       return reviewPin(run, task.id, task.isEffectPending);
-    case "redate": {
-      const row = run.draft.row(task.table, task.id);
-      return row && run.draft.put(task.table, task.id, run.time, row.record.slice());
-    }
+    case "redate":
+      return makeDue(run, task.table, task.id);
+    case "retry":
+      return retry(run, task.work);
+    case "forgetRefusal":
+      return forgetRefusal(run, task.call);
+    case "orphan":
+      return orphan(run, task.type, task.inbox);
+    case "beginAttempt":
+      return beginAttempt(run, task.source);
+    case "endAttempt":
+      return endAttempt(run, task.source);
+    case "beginEffect":
+      return beginEffect(run, task.id);
+    case "effectSurvived":
+      return effectSurvived(run, task.id);
+    case "dropNote":
+      return run.draft.delete("notes", task.id);
     default:
       return unreachable(task);
   }

@@ -1,6 +1,5 @@
 // Runs the first tasks of the leader's queue on a draft, for one batch, each within the time limit that it needs (O5).
 import { StateCorrupt } from "../../../library/machine/machine.js";
-import { Recording } from "../../../library/machine/recording/recording.js";
 import type { Ending, SlowCommand } from "../../machine/batch.js";
 import type { Draft } from "../../machine/draft.js";
 import { typeIn } from "../../machine/ids.js";
@@ -37,7 +36,7 @@ export interface Job {
   readonly isSuspect: boolean;
   /** It was among tasks that have reached their shared limit, and so gets a limit of its own. */
   wasStopped: boolean;
-  /** It has reached the short time limit, and so gets a reservation and the final limit. */
+  /** It has reached the short time limit, or may have killed a leader: it gets a reservation and the final limit. */
   isSlow: boolean;
 }
 
@@ -142,9 +141,11 @@ export class BatchMaker {
       this.done.push({ job, result: objects.perform(run, job.task) });
     } catch (error) {
       if (error instanceof StateCorrupt) throw error;
-      if (error instanceof NeedsMoreTime) job.isSlow = true;
-      else this.failed.push({ job, error });
-      return !(error instanceof NeedsMoreTime);
+      if (error instanceof NeedsMoreTime) {
+        job.isSlow = true;
+        return false;
+      }
+      this.failed.push({ job, error });
     }
     const ending = endings[earlierEndings];
     if (ending !== undefined)
@@ -157,13 +158,13 @@ export class BatchMaker {
 
   #limitOf({ isSlow, isSuspect, wasStopped }: Job, id: string, command: string): TimeLimit | null {
     const { replica, objects } = this.#surroundings;
-    if (isSlow) return { ms: finalLimitMs(replica), isFinal: true };
+    if (isSlow) return { shortMs: this.#shortMs, finalMs: finalLimitMs(replica) };
     if (this.#limited === "none") return null;
     const wasSlow =
       objects.slowCommands.size > 0 &&
       (objects.slowCommands.get(nameOf(id, command)) ?? 0) > this.#common.now;
     const isLimited = this.#limited === "all" || isSuspect || wasStopped || wasSlow;
-    return isLimited ? { ms: this.#shortMs, isFinal: false } : null;
+    return isLimited ? { shortMs: this.#shortMs, finalMs: null } : null;
   }
 }
 
@@ -173,7 +174,7 @@ function nameOf(id: string, command: string): string {
 
 /** The work was stopped anywhere, so only records can be trusted. */
 function forgetValues(objects: Objects, draft: Draft): void {
-  objects.recording = new Recording();
+  objects.recording = objects.recording.renewed();
   draft.forgetValues();
 }
 
@@ -181,5 +182,5 @@ function forgetValues(objects: Objects, draft: Draft): void {
 export function grows({ types }: Objects, task: Task): boolean {
   if (task.kind === "call")
     return types.get(typeIn(task.id))?.grows?.({ [task.command]: argumentOf(task) }) ?? true;
-  return task.kind === "alarm" || task.kind === "receive" || task.kind === "accept";
+  return ["alarm", "receive", "accept", "beginAttempt"].includes(task.kind);
 }

@@ -25,12 +25,12 @@ import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Call } from "../../machine/operations.js";
 import { type Packed, pack, packedBytes, unpack } from "../../machine/outcomes.js";
 import { refused } from "../../machine/revived.js";
-import { originalOf } from "../../machine/run/classes.js";
 import { argumentOf } from "../../machine/run/tasks.js";
 import type { CallTask, LocalCaller, Original } from "../../machine/tasks.js";
-import { type Group, notInForce } from "../group.js";
+import { type Group, notInForce, releasesUnknown } from "../group.js";
 import { type Asker, grows } from "./batch-maker.js";
 import { NoLongerLogged } from "./logged-calls.js";
+import { Reruns } from "./reruns.js";
 import { TicketCounter } from "./tickets.js";
 
 /** By `packedBytes`, so 65,536 small calls. */
@@ -88,6 +88,7 @@ class Attempt implements Asker, LocalCaller {
 
 export class OwnCalls {
   readonly #group: Group;
+  readonly #reruns: Reruns;
   readonly #tickets = new TicketCounter();
   #pending = new Set<Pending>();
   #unsent = new Set<Pending>();
@@ -107,6 +108,7 @@ export class OwnCalls {
   constructor(group: Group) {
     this.#group = group;
     const { replica, objects } = group;
+    this.#reruns = new Reruns(objects, replica.clock);
     objects.onEnding = (batch, ending) => this.#onEnding(batch, ending);
     let { leader } = replica;
     replica.waiters.observe(() => {
@@ -276,7 +278,6 @@ export class OwnCalls {
   }
 
   #onEnding(batch: string, { ticket, outcome, rerun }: Ending): void {
-    const { objects } = this.#group;
     const pending = this.#byNumber.get(ticket.number);
     if (pending?.ticket?.node !== ticket.node || pending.ticket.incarnation !== ticket.incarnation) return;
     this.#forget(pending);
@@ -288,16 +289,8 @@ export class OwnCalls {
       settle(pending, outcome, pending.original);
       return;
     }
-    const record = objects.recordBefore(rerun);
     const invocation = { id: pending.id, command: pending.command, argument: argumentOf(pending) };
-    // The program does not run while the log is applied.
-    queueMicrotask(() =>
-      settle(
-        pending,
-        outcome,
-        record === undefined ? null : originalOf(objects, invocation, record, rerun, outcome),
-      ),
-    );
+    this.#reruns.add(invocation, rerun, outcome, (original) => settle(pending, outcome, original));
   }
 
   readonly #check = (): void => {
@@ -326,8 +319,7 @@ export class OwnCalls {
     const { replica, log } = this.#group;
     if (replica.leader === 0 || !replica.isReadable) return replica.notReady();
     if (!this.#group.isInForce(typeIn(id), command)) return notInForce(typeIn(id), command, undefined);
-    if (log.form === "undecided")
-      return new Unavailable("a new cluster takes commands once all its first nodes have been connected");
+    if (log.form === "undecided") return releasesUnknown();
     if (reason !== "") return new Unavailable(`the command was not run ${circumstances}`);
     return new Overloaded(
       `the command was not sent ${circumstances}: it waited for those before it; try again later`,
@@ -344,7 +336,7 @@ export class OwnCalls {
 
   #reject({ id, reject }: Pending, error: unknown): void {
     // An error from the leader has lost its cause. This node's migration probably throws the same.
-    if (error instanceof ObjectFailed && error.cause === undefined)
+    if (error instanceof ObjectFailed && error.cause === undefined && this.#group.objects.fit !== "behind")
       this.#group.read({ migration: id }, { local: true }).then(() => reject(error), reject);
     else reject(error);
   }
@@ -384,7 +376,7 @@ export class OwnCalls {
     this.#isClosing = true;
     if (!isOver()) await replica.waiters.until(isOver, { at: replica.clock.now() + CLOSE_MS });
     try {
-      await closeReplica();
+      await this.#group.runner.closeWith(closeReplica);
     } finally {
       this.#failAll();
     }

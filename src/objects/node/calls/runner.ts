@@ -3,12 +3,14 @@
 // here, even if it has changed nothing (O2). And if a batch is skipped, its tasks are run again, in order (O1).
 import { Random } from "../../../base/random.js";
 import { messageOf } from "../../../base/thrown.js";
+import { waitUntil } from "../../../library/api/waiting.js";
 import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { type Batch, writeOf } from "../../machine/batch.js";
 import { Forgotten } from "../../machine/call-sessions.js";
 import { type Change, Draft } from "../../machine/draft.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Objects } from "../../machine/objects.js";
+import { noteReservation } from "../../machine/run/attempts.js";
 import { NotRun } from "../../machine/run/run.js";
 import type { Task } from "../../machine/tasks.js";
 import { type Asker, BATCH, BatchMaker, finalLimitMs, type Job } from "./batch-maker.js";
@@ -21,10 +23,13 @@ const WORTHWHILE_TASKS = 64;
 const MOST_BATCHES = 16;
 /** How often a runner looks again whose tasks wait for something. */
 const RECHECK_MS = 50;
+/** Only a slow command makes a batch take this long. */
+const LONG_BATCH_MS = 4 * BATCH.ms;
 
 interface Flight {
   readonly id: string;
   readonly now: number;
+  readonly isReservation: boolean;
   readonly done: BatchMaker["done"];
   isSkipped: boolean;
   /** The tasks of a batch before it have failed, and its own must not overtake their retries. */
@@ -56,6 +61,7 @@ export class Runner {
   #random: Random | null = null;
   /** The last reservation, and when it was first seen here. */
   #reservation = { id: "", seenAt: 0 };
+  #isClosing = false;
   #isScheduled = false;
   #timer: unknown = null;
 
@@ -71,16 +77,26 @@ export class Runner {
   }
 
   /** Rejects with `OutcomeUnknown`, or else the task has had no effect. */
-  perform(task: Task, isSuspect = false): Promise<unknown> {
-    return new Promise((resolve, reject) => this.submit(task, { resolve, reject }, isSuspect));
+  perform(task: Task, isSuspect = false, isSlow = false): Promise<unknown> {
+    return new Promise((resolve, reject) => this.submit(task, { resolve, reject }, isSuspect, isSlow));
   }
 
-  /** `asker` is not called before this returns. */
-  submit(task: Task, asker: Asker, isSuspect: boolean): void {
+  /** `asker` is not called before this returns. `Job` describes the flags. */
+  submit(task: Task, asker: Asker, isSuspect: boolean, isSlow = false): void {
     const { clock, options } = this.#log.replica;
     const deadline = clock.now() + options.requestTimeoutMs;
-    this.#queue.push({ task, asker, deadline, isSuspect, wasStopped: false, isSlow: false });
+    this.#queue.push({ task, asker, deadline, isSuspect, wasStopped: false, isSlow });
     this.#schedule();
+  }
+
+  /** Calls `close` once this leader has no reservation, which the next one would wait for, and take for a crash. */
+  async closeWith(close: () => Promise<void>): Promise<void> {
+    const { replica } = this.#log;
+    const isFree = (): boolean =>
+      !this.#hasReservation && !this.#flights.some(({ isReservation }) => isReservation);
+    this.#isClosing = true;
+    if (!isFree()) await waitUntil(replica, isFree, { at: replica.clock.now() + finalLimitMs(replica) });
+    return close();
   }
 
   /** The other tasks of this turn join the same batch. */
@@ -112,7 +128,9 @@ export class Runner {
       return;
     }
     const isSlow = this.#queue[0]?.isSlow === true;
-    if (this.#flights.length > 0 && (isSlow || !this.#mayFollow())) return;
+    // Nothing else runs until a reservation has ended, because its task would be blamed for a crash (O12).
+    if (this.#flights.length > 0 && (isSlow || this.#hasReservation || !this.#mayFollow())) return;
+    if (isSlow && !this.#hasReservation && this.#isClosing) return;
     if (this.#objects.lastBatch === null) this.#proposeFirst();
     else if (isSlow && !this.#hasReservation) this.#makeBatch(0, true);
     else if (this.#queue.length > 0 || this.#flights.length === 0)
@@ -135,6 +153,8 @@ export class Runner {
     const { replica } = this.#log;
     if (!replica.isReadable) return "its state cannot be read";
     if (!replica.isTimeReady) return "no other node has confirmed the time";
+    if (!this.#objects.mayLead)
+      return "its program does not fit the migrations in force: finish the deploy of the newer one";
     const last = this.#objects.lastBatch;
     if (last?.isReservation !== true || this.#hasReservation) return null;
     const now = replica.clock.now();
@@ -171,21 +191,21 @@ export class Runner {
   /** Null if the log shows that no further batch of the chain would be applied. That only saves work. */
   get #intactChain(): Chain | null {
     const chain = this.#chain;
-    const { lastBatch, catalog, openStore } = this.#objects;
-    if (chain === null || chain.generation !== catalog.generation || chain.draft.store !== openStore)
+    const { lastBatch, catalogRevision, openStore } = this.#objects;
+    if (chain === null || chain.generation !== catalogRevision || chain.draft.store !== openStore)
       return null;
     const isOwn = chain.applied === lastBatch?.id || this.#flights.some(({ id }) => id === lastBatch?.id);
     return isOwn ? chain : null;
   }
 
   #newChain(applied: string): Chain {
-    const { store, sessions, effectCount, catalog } = this.#objects;
-    return { draft: new Draft(store, sessions.copy(), effectCount), generation: catalog.generation, applied };
+    const { store, sessions, effectCount, catalogRevision } = this.#objects;
+    return { draft: new Draft(store, sessions.copy(), effectCount), generation: catalogRevision, applied };
   }
 
   /** It ends the time of logged calls, which change the state without a name that a batch could follow (O3). */
   #proposeFirst(): void {
-    const { generation } = this.#objects.catalog;
+    const generation = this.#objects.catalogRevision;
     const empty = { isReservation: false, effectCount: 0, writes: [], endings: [], slow: null };
     this.#chain = null;
     this.#propose({ ...empty, id: this.#newId(), after: null, generation }, 0, [], []);
@@ -201,7 +221,15 @@ export class Runner {
     const id = this.#newId();
     const surroundings = { replica, objects: this.#objects, drawWord: this.#drawWord };
     const maker = new BatchMaker(surroundings, { batch: id, draft, now, time });
-    this.#chain = this.#make(maker, mostTasks) ? chain : null;
+    const [first] = this.#queue;
+    const begun = replica.clock.now();
+    const work = (): boolean => {
+      if (isReservation && first !== undefined) noteReservation(draft, first.task);
+      return maker.run(this.#queue.slice(0, mostTasks));
+    };
+    this.#chain = this.#make(maker, work) ? chain : null;
+    const tookLong = first?.isSlow === true || replica.clock.now() - begun >= LONG_BATCH_MS;
+    if (tookLong && maker.done.some(({ job }) => job.task.kind !== "call")) this.#putCallsFirst();
     if (!isReservation && this.#queue.length > 0) this.#schedule();
     if (this.#chain === null) return;
     const { done, endings, slow } = maker;
@@ -219,10 +247,16 @@ export class Runner {
     );
   }
 
+  /** So a caller waits for one slow alarm or message, and not for all that are due (O12). */
+  #putCallsFirst(): void {
+    const isCall = ({ task }: Job): boolean => task.kind === "call";
+    this.#queue = [...this.#queue.filter(isCall), ...this.#queue.filter((job) => !isCall(job))];
+  }
+
   /** Takes the jobs that have run out of the queue. Returns false if the draft is spoiled. */
-  #make(maker: BatchMaker, mostTasks: number): boolean {
+  #make(maker: BatchMaker, work: () => boolean): boolean {
     try {
-      if (!this.#log.replica.withState(() => maker.run(this.#queue.slice(0, mostTasks)))) return false;
+      if (!this.#log.replica.withState(work)) return false;
     } catch (error) {
       for (const { asker } of this.#queue.splice(0)) asker.reject(error);
       return false;
@@ -236,7 +270,14 @@ export class Runner {
   }
 
   #propose(batch: Batch, now: number, done: Flight["done"], changes: readonly Change[]): void {
-    const flight: Flight = { id: batch.id, now, done, isSkipped: false, followsFailure: false };
+    const flight: Flight = {
+      id: batch.id,
+      isReservation: batch.isReservation,
+      now,
+      done,
+      isSkipped: false,
+      followsFailure: false,
+    };
     const chain = this.#chain;
     this.#flights.push(flight);
     const endRound = this.#pace?.beginRound(done.length);

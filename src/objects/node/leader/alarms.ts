@@ -5,11 +5,11 @@ import { ObjectFailed } from "../../machine/object-failed.js";
 import type { DueAlarm } from "../../machine/operations.js";
 import type { Group } from "../group.js";
 import type { DueWork } from "./due-work.js";
-import { suspicion } from "./suspicion.js";
+import { withSuspicion } from "./suspicion.js";
 
 export function alarmWork(group: Group): DueWork {
-  const { replica, objects, log, runner } = group;
-  const isSuspect = suspicion();
+  const { replica, objects, log } = group;
+  const runWork = withSuspicion(group);
   return {
     table: "objects",
     async run(id) {
@@ -17,8 +17,7 @@ export function alarmWork(group: Group): DueWork {
       if (alarm === undefined) return;
       const due: DueAlarm = { id, time: replica.wallNow() };
       if (log.form === "calls") return logAlarm(group, due, alarm.command);
-      const failure = await runner.perform({ kind: "alarm", due }, isSuspect(alarm.failures));
-      if (failure instanceof ObjectFailed) group.report(failure);
+      await runWork({ kind: "alarm", object: id }, alarm.failures, [{ kind: "alarm", due }]);
     },
   };
 }

@@ -67,6 +67,11 @@ export class DueWorker {
     const stopObserving = replica.waiters.observe(() => this.#waiters.wake());
     while (!signal.aborted) {
       try {
+        // An effect would run again and again, because such a leader cannot record that it has ended.
+        if (!objects.mayLead) {
+          await this.#waiters.until(() => objects.mayLead, { signal });
+          continue;
+        }
         const due = replica.withState(() => this.#startDue(objects.store));
         const hasNews = (): boolean =>
           this.#ended.length > 0 ||

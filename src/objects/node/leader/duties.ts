@@ -6,8 +6,11 @@ import { untilCanceled } from "../../../base/cancel.js";
 import { lead } from "../../../library/api/lead.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import type { Cluster } from "../backend.js";
+import { keepLeaderFitting } from "../deploys/fitting-leader.js";
+import { stopOnMismatch } from "../deploys/program-check.js";
 import type { Group } from "../group.js";
 import { alarmWork } from "./alarms.js";
+import { limitDeadLetters } from "./dead-letters.js";
 import { type DueWork, DueWorker } from "./due-work.js";
 import { effectWork } from "./effects.js";
 import { keepHouse } from "./housekeeping.js";
@@ -16,7 +19,7 @@ import { channelWork, inboxWork, watchFullInboxes } from "./messages.js";
 /** How long a new program waits after its start to come into force. In a rolling upgrade, it waits in vain. */
 const PROGRAM_WAIT_MS = 5000;
 
-/** Does them whenever this node leads the group. */
+/** Does them whenever this node leads the group, and sees to it that it does so only with a program that fits. */
 export function takeDuties(group: Group, cluster: Cluster): void {
   const { replica, objects, log } = group;
   const hasJoined = (): boolean =>
@@ -26,6 +29,8 @@ export function takeDuties(group: Group, cluster: Cluster): void {
     objects.catalog.generation > 0 &&
     log.form !== "undecided";
   const mayBegin = waitUntil(replica, hasJoined).then(() => group.untilOwnInForce(PROGRAM_WAIT_MS));
+  void stopOnMismatch(group);
+  void keepLeaderFitting(group);
   lead(replica, async ({ signal }) => {
     await untilCanceled(mayBegin, signal);
     setMaxListeners(0, signal);
@@ -36,7 +41,12 @@ export function takeDuties(group: Group, cluster: Cluster): void {
         cluster.shards === 1
           ? []
           : [workOff(channelWork(group, cluster)), watchFullInboxes(group, cluster, signal)];
-      return Promise.all([workOff(inboxWork(group)), keepHouse(group, cluster, signal), ...betweenShards]);
+      return Promise.all([
+        workOff(inboxWork(group)),
+        keepHouse(group, cluster, signal),
+        limitDeadLetters(group, signal),
+        ...betweenShards,
+      ]);
     };
     await Promise.all([
       workOff(alarmWork(group)),

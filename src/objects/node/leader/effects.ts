@@ -3,46 +3,71 @@
 import { type PlatformSignal, untilCanceled } from "../../../base/cancel.js";
 import { messageOf } from "../../../base/thrown.js";
 import { TimeIsUp } from "../../../base/wait.js";
-import { keyIn, typeIn } from "../../machine/ids.js";
+import { failsUnlessBusy } from "../../../library/api/busy.js";
+import { keyIn, shardOf, typeIn } from "../../machine/ids.js";
 import type { EffectContext } from "../../machine/json-object.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
+import type { Call } from "../../machine/operations.js";
 import type { Effect } from "../../store/records.js";
 import type { Cluster } from "../backend.js";
+import { watchCallsOf } from "../effect-calls.js";
 import type { Group } from "../group.js";
 import { type EffectObjects, effectObjects } from "../handles.js";
 import type { DueWork } from "./due-work.js";
+import { effectsWithSuspicion } from "./suspicion.js";
 
 const EFFECT_TIMEOUT_MS = 60_000;
 
 export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal): DueWork {
   const { replica, objects, log, runner, logged } = group;
   const callable = effectObjects(objects.types, cluster);
+  const runEffect = effectsWithSuspicion(group, cluster, term);
+  const attemptAndRecord = async (id: string): Promise<void> => {
+    // The program does not run within the scan of the table.
+    await Promise.resolve();
+    const effect = replica.withState(() => objects.store.effect(id));
+    if (effect === null || term.aborted) return;
+    const endWatch = watchCallsOf(cluster, id);
+    const failure = await attempt(group, id, effect, callable, term);
+    const refused = endWatch();
+    // The next leader tries again at once.
+    if (failure !== null && term.aborted) return;
+    if (failure !== null) {
+      group.report(failure);
+      await forgetRefusals(group, cluster, refused);
+    }
+    const ending =
+      failure === null
+        ? ({ kind: "effectDone", id } as const)
+        : ({
+            kind: "effectFailed",
+            failed: { id, time: replica.wallNow() },
+            error: messageOf(failure.cause),
+          } as const);
+    await (log.form === "calls" ? logged.propose(ending) : runner.perform(ending));
+  };
   return {
     table: "effects",
     laneOf(store, id) {
       const effect = store.effect(id);
       return effect === null ? "" : `${typeIn(effect.object)} ${effect.name}`;
     },
-    async run(id) {
-      // The program does not run within the scan of the table.
-      await Promise.resolve();
-      const effect = replica.withState(() => objects.store.effect(id));
-      if (effect === null || term.aborted) return;
-      const failure = await attempt(group, id, effect, callable, term);
-      // The next leader tries again at once.
-      if (failure !== null && term.aborted) return;
-      if (failure !== null) group.report(failure);
-      const ending =
-        failure === null
-          ? ({ kind: "effectDone", id } as const)
-          : ({
-              kind: "effectFailed",
-              failed: { id, time: replica.wallNow() },
-              error: messageOf(failure.cause),
-            } as const);
-      await (log.form === "calls" ? logged.propose(ending) : runner.perform(ending));
-    },
+    run: (id) => runEffect(id, () => attemptAndRecord(id)),
   };
+}
+
+/** If this fails, the next attempt gets the same refusals, and so they are forgotten after that one. */
+async function forgetRefusals(
+  { replica, objects }: Group,
+  cluster: Cluster,
+  calls: readonly Omit<Call, "argument">[],
+): Promise<void> {
+  if (!objects.knowsSafeDeploys) return;
+  await failsUnlessBusy(replica, "forget the refusals of an effect", () =>
+    Promise.all(
+      calls.map((call) => cluster.perform(shardOf(call.id, cluster.shards), { kind: "forgetRefusal", call })),
+    ),
+  );
 }
 
 /** Resolves with null if it has succeeded. */

@@ -1,9 +1,10 @@
-// What the leader looks after once a minute: the results that are kept for the sake of an effect, and work that a wrong
-// clock has put off.
+// What the leader looks after once a minute: the results that are kept for the sake of an effect, notes that expire,
+// and work that a wrong clock has put off.
 import type { PlatformSignal } from "../../../base/cancel.js";
 import { pause } from "../../../library/api/waiting.js";
+import { SET_ASIDE_UNTIL } from "../../machine/run/failures.js";
 import { LONGEST_RETRY_MS } from "../../machine/run/run.js";
-import { noteOf, type Pin } from "../../store/message-records.js";
+import { isTransientNote, noteOf, type Pin } from "../../store/message-records.js";
 import { beforeTime } from "../../store/table.js";
 import type { Cluster } from "../backend.js";
 import type { Group } from "../group.js";
@@ -20,7 +21,7 @@ export async function keepHouse(group: Group, cluster: Cluster, term: PlatformSi
       const counts = [
         await redate(group, "effects"),
         await redate(group, "inboxes"),
-        await reviewPins(group, cluster),
+        await reviewNotes(group, cluster),
       ];
       if (!counts.includes(PAGE_ROWS)) await pause(replica, PAUSE_MS, term);
     } catch (error) {
@@ -32,19 +33,37 @@ export async function keepHouse(group: Group, cluster: Cluster, term: PlatformSi
 /** After `resetTime` or a restore, a row may be due later than any retry. Resolves with how many were found. */
 async function redate({ replica, objects, runner }: Group, table: "effects" | "inboxes"): Promise<number> {
   const latest = beforeTime(Math.ceil(replica.wallNow() + 2 * LONGEST_RETRY_MS));
-  const rows = replica.withState(() => objects.store.database[table].nextDue(PAGE_ROWS, latest));
+  const rows = replica
+    .withState(() => objects.store.database[table].nextDue(PAGE_ROWS, latest))
+    .filter(({ due }) => due !== SET_ASIDE_UNTIL);
   await Promise.all(rows.map(({ id }) => runner.perform({ kind: "redate", table, id })));
   return rows.length;
 }
 
-/** The id of an effect does not say which shard has it, so all are asked. Resolves with how many pins were due. */
-async function reviewPins({ replica, objects, runner }: Group, cluster: Cluster): Promise<number> {
-  const pins = replica.withState(() => {
-    const { store } = objects;
-    const rows = store.database.notes.nextDue(PAGE_ROWS).filter(({ due }) => due <= replica.wallNow());
-    return rows.map(({ id }) => ({ id, effects: noteOf<Pin>(store, id)?.effects ?? [] }));
-  });
-  if (pins.length === 0) return 0;
+/** Resolves with how many were due. */
+async function reviewNotes(group: Group, cluster: Cluster): Promise<number> {
+  const { replica, objects, runner } = group;
+  const rows = replica.withState(() => objects.store.database.notes.nextDue(PAGE_ROWS));
+  const ids = rows.filter(({ due }) => due <= replica.wallNow()).map(({ id }) => id);
+  await Promise.all(ids.filter(isTransientNote).map((id) => runner.perform({ kind: "dropNote", id })));
+  await reviewPins(
+    group,
+    cluster,
+    ids.filter((id) => !isTransientNote(id)),
+  );
+  return ids.length;
+}
+
+/** The id of an effect does not say which shard has it, so all are asked. */
+async function reviewPins(
+  { replica, objects, runner }: Group,
+  cluster: Cluster,
+  ids: readonly string[],
+): Promise<void> {
+  if (ids.length === 0) return;
+  const pins = replica.withState(() =>
+    ids.map((id) => ({ id, effects: noteOf<Pin>(objects.store, id)?.effects ?? [] })),
+  );
   const pendingEffects = [...new Set(pins.flatMap(({ effects }) => effects))];
   const answers = Array.from({ length: cluster.shards }, (_, shard) =>
     cluster.inspect(shard, { pendingEffects }),
@@ -59,5 +78,4 @@ async function reviewPins({ replica, objects, runner }: Group, cluster: Cluster)
       }),
     ),
   );
-  return pins.length;
 }

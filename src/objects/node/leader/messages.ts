@@ -3,14 +3,13 @@
 import type { PlatformSignal } from "../../../base/cancel.js";
 import { pause, waitUntil } from "../../../library/api/waiting.js";
 import { shardOf } from "../../machine/ids.js";
-import { ObjectFailed } from "../../machine/object-failed.js";
-import type { FullInboxes, Parcel } from "../../machine/tasks.js";
+import type { FullInboxes, Parcel, Task } from "../../machine/tasks.js";
 import { channelOf, contentOf, messagesIn, targetOf } from "../../store/message-records.js";
 import type { ObjectStore } from "../../store/store.js";
 import type { Cluster } from "../backend.js";
 import type { Group } from "../group.js";
 import { backOff, type DueWork } from "./due-work.js";
-import { suspicion } from "./suspicion.js";
+import { withSuspicion } from "./suspicion.js";
 
 /** How many messages of one inbox are run before the other inboxes have their turn. */
 const MESSAGES_PER_TURN = 32;
@@ -19,22 +18,17 @@ const PARCEL = { messages: 256, bytes: 1 << 20 };
 const FULL_INBOX_MS = 1000;
 
 export function inboxWork(group: Group): DueWork {
-  const { replica, objects, runner } = group;
-  const isSuspect = suspicion();
+  const { replica, objects } = group;
+  const runWork = withSuspicion(group);
   return {
     table: "inboxes",
     async run(id) {
       const inbox = replica.withState(() => contentOf(objects.store, "inboxes", id));
       if (inbox === null) return;
       const { count, failures } = inbox;
-      const isLimited = isSuspect(failures);
-      const receive = async (): Promise<void> => {
-        const failure = await runner.perform({ kind: "receive", id, failures }, isLimited);
-        if (failure instanceof ObjectFailed) group.report(failure);
-      };
-      await Promise.all(
-        Array.from({ length: failures > 0 ? 1 : Math.min(count, MESSAGES_PER_TURN) }, receive),
-      );
+      const length = failures > 0 ? 1 : Math.min(count, MESSAGES_PER_TURN);
+      const tasks = Array.from({ length }, (): Task => ({ kind: "receive", id, failures }));
+      await runWork({ kind: "message", object: id }, failures, tasks);
     },
   };
 }

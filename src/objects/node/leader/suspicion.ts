@@ -1,14 +1,80 @@
-// Which alarms and messages an earlier leader may have run without ever returning (O5). Every leader takes them in the
-// order of their times, and has few in flight, so that one is among the first that the next leader takes.
+// Takes care with work of which an earlier leader may have died (O5, O12). Every leader takes work in the order of
+// its times, and has few in flight, so such work is among the first that the next leader takes.
+
+import type { PlatformSignal } from "../../../base/cancel.js";
+import { inTime } from "../../../base/wait.js";
+import { failsUnlessBusy } from "../../../library/api/busy.js";
+import { ObjectFailed } from "../../machine/object-failed.js";
+import type { Verdict } from "../../machine/run/attempts.js";
+import { lostAttemptsOf } from "../../machine/run/attempts.js";
+import type { Task, WorkSource } from "../../machine/tasks.js";
+import type { Cluster } from "../backend.js";
+import type { Group } from "../group.js";
 
 /** Several times what a leader has in flight. */
 const SUSPECTS = 256;
+/** An effect that has run for this long has not killed its leader. */
+const SURVIVED_MS = 10_000;
+/** Effects with this many lost attempts take turns, so that none is blamed for another. */
+const TAKING_TURNS_FROM = 2;
 
-/** For one term of leadership. Call the result once for each row that is started. */
-export function suspicion(): (failures: number) => boolean {
+/** Performs the tasks of one source, whose first work has failed `failures` times, and reports their failures. */
+type RunWork = (source: WorkSource, failures: number, tasks: readonly Task[]) => Promise<void>;
+
+/** For one term of leadership. */
+export function withSuspicion(group: Group): RunWork {
+  const { runner, objects } = group;
   let started = 0;
-  return (failures) => {
+  return async (source, failures, tasks) => {
     started += 1;
-    return started <= SUSPECTS || failures > 0;
+    const isSuspect = started <= SUSPECTS || failures > 0;
+    const isNoted = isSuspect && objects.knowsSafeDeploys;
+    const verdict = isNoted
+      ? ((await runner.perform({ kind: "beginAttempt", source })) as Verdict)
+      : "together";
+    if (verdict instanceof ObjectFailed) {
+      group.report(verdict);
+      return;
+    }
+    const run = async (task: Task): Promise<void> => {
+      const failure = await runner.perform(task, isSuspect, verdict === "alone");
+      if (failure instanceof ObjectFailed) group.report(failure);
+    };
+    await Promise.all([...tasks.map(run), isNoted && runner.perform({ kind: "endAttempt", source })]);
+  };
+}
+
+/** Calls `attempt`, unless the effect is set aside or the term ends first. */
+type RunEffect = (id: string, attempt: () => Promise<void>) => Promise<void>;
+
+/** For one term of leadership. */
+export function effectsWithSuspicion(group: Group, cluster: Cluster, term: PlatformSignal): RunEffect {
+  const { replica, runner, objects } = group;
+  let started = 0;
+  let lastTurn: Promise<unknown> = Promise.resolve();
+  /** Resolves when the leader has survived the attempt, which may go on. */
+  const begin = async (id: string, attempt: () => Promise<void>): Promise<{ ended?: Promise<void> }> => {
+    if (term.aborted) return {};
+    const failure = await runner.perform({ kind: "beginEffect", id });
+    if (failure instanceof ObjectFailed) {
+      group.report(failure);
+      return {};
+    }
+    const ended = attempt();
+    await inTime(replica.clock, SURVIVED_MS, Promise.allSettled([ended]));
+    // A leader that was only deposed tells its successor.
+    const task = { kind: "effectSurvived", id } as const;
+    await failsUnlessBusy(replica, "note that an effect has done no harm", () =>
+      term.aborted && replica.isOpen ? cluster.perform(objects.place.shard, task) : runner.perform(task),
+    );
+    return { ended };
+  };
+  return async (id, attempt) => {
+    started += 1;
+    if (started > SUSPECTS || !objects.knowsSafeDeploys) return attempt();
+    const takesTurns = replica.withState(() => lostAttemptsOf(objects.store, id)) >= TAKING_TURNS_FROM;
+    const begun = takesTurns ? lastTurn.then(() => begin(id, attempt)) : begin(id, attempt);
+    if (takesTurns) lastTurn = Promise.allSettled([begun]);
+    await (await begun).ended;
   };
 }

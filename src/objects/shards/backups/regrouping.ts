@@ -6,7 +6,7 @@ import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
 import type { SqliteDriver } from "../../../sqlite/driver.js";
 import { CallSessions } from "../../machine/call-sessions.js";
-import { type Catalog, EMPTY_CATALOG } from "../../machine/catalog.js";
+import { type Catalog, EMPTY_CATALOG, keepingEarly } from "../../machine/catalog.js";
 import type { BackupCaveats } from "../../machine/caveats.js";
 import { Draft } from "../../machine/draft.js";
 import { shardOf } from "../../machine/ids.js";
@@ -14,7 +14,9 @@ import { append } from "../../machine/run/queues.js";
 import type { Head } from "../../machine/saved-objects.js";
 import { ObjectDatabase } from "../../store/database.js";
 import {
+  type DeadLetter,
   type Failure,
+  isTransientNote,
   type Message,
   type Pin,
   placeOf,
@@ -38,7 +40,7 @@ const OWNERS = {
   effects: ({ record }: Row): string => effectIn(record).object,
   inboxes: ({ id }: Row): string => id,
   messages: ({ id }: Row): string => queueIn(id),
-  notes: ({ record }: Row): string => (stateIn(record) as Failure | Pin).object,
+  notes: ({ record }: Row): string => (stateIn(record) as Failure | DeadLetter | Pin).object,
 };
 
 export interface Tools {
@@ -48,7 +50,7 @@ export interface Tools {
 }
 
 export class Regrouping {
-  /** The newest, because no object may have a later shape than its catalog. */
+  /** The newest, with the early migrations of all, because no object may have a later shape than its catalog. */
   catalog: Catalog = EMPTY_CATALOG;
   /** The sum over the sources, so that it grows from one backup to the next. */
   slot = 0;
@@ -107,13 +109,14 @@ export class Regrouping {
   async add(state: AsyncIterable<Uint8Array>): Promise<void> {
     const { driver, signal } = this.#tools;
     await writeFile(this.#incoming, state, { signal });
-    const source = new ObjectDatabase(driver, this.#incoming, false);
+    const source = new ObjectDatabase(driver, this.#incoming, false, { loadsLater: true });
     try {
+      for (const _ of source.load()) if (this.#isTimeToPause) await this.#pause();
       const record = source.head();
       if (record === null) throw new Error("it is empty");
       const { slot, progress, catalog, effectCount, caveats } = stateIn(record) as Head;
       if (caveats !== undefined) this.sourceCaveats = caveats;
-      if (catalog.generation > this.catalog.generation) this.catalog = catalog;
+      this.catalog = merged(this.catalog, catalog);
       this.slot += slot;
       this.#now = Math.max(this.#now, decodeProgress(progress).now);
       this.#effectCount = Math.max(this.#effectCount, effectCount);
@@ -129,6 +132,7 @@ export class Regrouping {
 
   /** Returns whether it is time for a pause. */
   #copy(table: keyof typeof OWNERS, row: Row): boolean {
+    if (table === "notes" && isTransientNote(row.id)) return false;
     if (table === "notes" && row.id.startsWith(RECEIPT_PREFIX)) {
       const { channel, upTo } = stateIn(row.record) as Receipt;
       this.#receipts.set(channel, upTo);
@@ -173,6 +177,10 @@ export class Regrouping {
   /** Returns whether it is time for a pause. */
   #afterWrite(target: ObjectStore): boolean {
     if (target.database.uncommittedBytes >= COMMIT_BYTES) this.#commit(target);
+    return this.#isTimeToPause;
+  }
+
+  get #isTimeToPause(): boolean {
     return this.#tools.clock.now() - this.#pausedAt >= TURN_MS;
   }
 
@@ -197,6 +205,15 @@ export class Regrouping {
     this.#tools.signal?.throwIfAborted();
     this.#pausedAt = this.#tools.clock.now();
   }
+}
+
+function merged(one: Catalog, other: Catalog): Catalog {
+  const [newer, older] = other.generation > one.generation ? [other, one] : [one, other];
+  return {
+    generation: newer.generation,
+    sum: newer.sum,
+    entries: keepingEarly(newer.entries, older.entries),
+  };
 }
 
 function* rowsOf(table: Pick<Table, "verifyAfter">): Generator<Row> {

@@ -11,8 +11,9 @@ import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
 import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
 import { sumWithShards } from "../../../library/wal/shard-option.js";
-import { type Catalog, checkCatalog, type Entries } from "../../machine/catalog.js";
+import type { Catalog, Entries } from "../../machine/catalog.js";
 import { restoredWith } from "../../machine/caveats.js";
+import { checkProgram } from "../../machine/shapes.js";
 import { PARTS, partOf } from "../host/copy-backups.js";
 import type { HubPort } from "../mesh/messages.js";
 import type { PlacementState } from "../placement/placement-group.js";
@@ -55,7 +56,7 @@ async function split(backup: RestoreSource, options: Splitting): Promise<Catalog
     const { catalog, sourceCaveats } = await Regrouping.into(paths, options, (rows) =>
       rows.add(backup.state()),
     );
-    checkCatalog(catalog, entries);
+    checkProgram(catalog.entries, entries);
     for (const path of paths) {
       const file = await open(path, "r+");
       await file.sync().finally(() => file.close());

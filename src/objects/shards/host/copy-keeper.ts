@@ -150,9 +150,11 @@ export class CopyKeeper {
       () => this.#isClosing || !replica.isOpen || this.#isRemoved(id) || this.#hasWrongFolder(copy),
     );
     const isWrong = this.#hasWrongFolder(copy);
-    await replica.close().finally(() => {
-      this.copy = null;
-    });
+    await copy.group.runner
+      .closeWith(() => replica.close())
+      .finally(() => {
+        this.copy = null;
+      });
     if (replica.failure instanceof MemberRemoved) this.#removed.add(id);
     const folder = folderOf(dataDir, this.#shard, id);
     if (replica.failure instanceof Ousted && replica.failure.isForked) return this.#setAside(folder);

@@ -21,10 +21,13 @@ import type { Stopwatch } from "../../machine/time-limit.js";
 import type { Cluster } from "../../node/backend.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import type { Pace } from "../../node/calls/pace.js";
+import { behindAlarms } from "../../node/deploys/fitting-leader.js";
 import { Group } from "../../node/group.js";
 import { takeDuties } from "../../node/leader/duties.js";
 import { lostTypeAlarms } from "../../node/lost-type-alarms.js";
+import { reclaimSpace } from "../../node/reclaiming.js";
 import { Watches } from "../../node/watches.js";
+import { conflictWithShards, earlyMigrationsIn } from "../mesh/early-migrations.js";
 import type { HubPort } from "../mesh/messages.js";
 import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
 import { entryFor, type PlannedView } from "../mesh/view.js";
@@ -121,6 +124,7 @@ export class Copy {
       explainFailure: (error) => ofDataDirectory(error, dataDir),
     });
     this.group = new Group(this.replica, machine.objects, options.pace);
+    this.group.conflictWithShards = () => conflictWithShards(this.#view, machine.objects.ownEntries);
     this.watches = new Watches(this.group);
   }
 
@@ -133,6 +137,7 @@ export class Copy {
     this.replica.start();
     this.#publishChanges();
     takeDuties(this.group, this.#cluster);
+    void reclaimSpace(this.group);
     void this.#followPlan();
   }
 
@@ -160,7 +165,7 @@ export class Copy {
 
   /** Call this periodically, to pick up new alarms and the backlog. */
   review(): void {
-    const alarms = lostTypeAlarms(this.group);
+    const alarms = [...lostTypeAlarms(this.group), ...behindAlarms(this.group)];
     const backlog = this.replica.leadingBallot === 0 ? null : this.group.look(backlogOf);
     for (const text of alarms) if (!this.#findings.alarms.includes(text)) this.replica.report(text);
     this.#findings = { alarms, isFull: this.replica.lackOfSpace !== null, ...(backlog && { backlog }) };
@@ -188,6 +193,7 @@ export class Copy {
             isServing: replica.isReadable && replica.voters.includes(id),
             nextId: replica.roster?.nextId ?? 0,
             generation: objects.catalog.generation,
+            ...earlyMigrationsIn(objects.catalog.entries),
           };
     const text = JSON.stringify(report);
     if (text === this.#published) return;

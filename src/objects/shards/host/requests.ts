@@ -12,11 +12,13 @@ import {
 } from "../../../library/replica/calls/errors.js";
 import { typeIn } from "../../machine/ids.js";
 import { mayPass } from "../../machine/missing-command.js";
-import { type Packed, pack, packedBytes, refusalRecord, unpack } from "../../machine/outcomes.js";
+import { type Packed, packedBytes, refusalRecord, unpack } from "../../machine/outcomes.js";
 import type { Question } from "../../machine/reading.js";
-import type { CallTask, RemoteTask } from "../../machine/tasks.js";
+import { packAnswer } from "../../machine/run/classes.js";
+import type { CallTask, ForgetType, RemoteTask } from "../../machine/tasks.js";
 import type { Inspection } from "../../node/backend.js";
 import type { Asker } from "../../node/calls/batch-maker.js";
+import { checkQuery } from "../../node/deploys/forwarded-queries.js";
 import type {
   HubPort,
   QueryRequest,
@@ -91,10 +93,7 @@ export class Requests {
       if (isOverloaded)
         throw new Overloaded(`too many commands are waiting for shard ${shard}: try again later`);
       if (request.kind === "call") call(request, copy, asker);
-      else
-        this.#run(from, number, request, copy)
-          .then((result) => pack(result, "the answer to a query"))
-          .then(asker.resolve, asker.reject);
+      else this.#run(from, number, request, copy).then(packAnswer).then(asker.resolve, asker.reject);
     } catch (error) {
       asker.reject(error);
     }
@@ -108,7 +107,7 @@ export class Requests {
   ): Promise<unknown> {
     switch (request.kind) {
       case "task":
-        return copy.group.attempt(unpack(request.task) as RemoteTask);
+        return copy.group.attempt(unpack(request.task) as RemoteTask | ForgetType);
       case "inspect":
         return copy.group.read(unpack(request.query) as Inspection, request.freshness);
       case "query":
@@ -187,10 +186,8 @@ async function replyWithError(
   reply(verdict, verdict === "failed" ? refusalRecord(told) : messageOf(error));
 }
 
-/** In a rolling upgrade, the caller may have a query that this node does not have yet. */
 function questionIn({ id, query, argument }: QueryRequest | WatchRequest, { group }: Copy): Question {
-  if (group.objects.types.get(typeIn(id))?.queries.get(query) === undefined)
-    throw new Unavailable(`the program there has no query ${query} of ${typeIn(id)}`);
+  checkQuery(group.objects, { id, query });
   return { id, query, argument: unpack(argument) };
 }
 

@@ -44,6 +44,8 @@ export interface CopyReport {
   readonly alarms: readonly string[];
   /** It is short of disk space, and so may not keep up with its log. */
   readonly isFull?: boolean;
+  /** The types that have early migrations in its shard, with all their migrations (O10). */
+  readonly early?: readonly { readonly type: string; readonly migrations: readonly number[] }[];
   /** Only from a leader. */
   readonly backlog?: Backlog;
   /** If the copy has failed, it will never return. */

@@ -8,7 +8,10 @@ import {
   EMPTY_CATALOG,
   type Entries,
   nodesWithOtherProgram,
+  shapeOf,
 } from "../../machine/catalog.js";
+import { mismatchOf } from "../../machine/shapes.js";
+import { conflictWithShards } from "../mesh/early-migrations.js";
 import type { Plan } from "../mesh/plan.js";
 import { bestInformed, leaderAmong, type NodeId } from "../mesh/reports.js";
 import {
@@ -105,8 +108,19 @@ function newCatalog({ view, members, entries }: Situation<PlannedView>): Catalog
     const nodes = members.map(({ id }) => id);
     const others = nodesWithOtherProgram(nodes, (node) => view.nodes.get(node)?.facts.sum, sum);
     if (sum === catalog.sum || others === null || others.length > 0) return null;
+    if (mismatchOf(catalog.entries, entries) !== null || !mayShardsTake(view, entries)) return null;
   }
   return catalogAfter(catalog, entries);
+}
+
+/** Only the running copies of a shard can tell which migrations it has had early (O10). */
+function mayShardsTake(view: PlannedView, entries: Entries): boolean {
+  const hasSeveral = [...view.plan.catalog.entries].some(([type, old]) => {
+    const added = entries.get(type)?.migrations.filter((number) => number > shapeOf(old)) ?? [];
+    return added.length > 1;
+  });
+  if (hasSeveral && view.shards.some(({ copies }) => leaderAmong(copies) === undefined)) return false;
+  return conflictWithShards(view, entries) === null;
 }
 
 function newSettings(situation: Situation<PlannedView>): Partial<Plan> | null {

@@ -13,6 +13,9 @@ import { jsonMachine } from "../../../library/machine/json-machine.js";
 import { MachineMismatch, type StateMachine } from "../../../library/machine/machine.js";
 import type { Replica } from "../../../library/replica/replica.js";
 import { CORRECT_SHARDS, tokenWithShards } from "../../../library/wal/shard-option.js";
+import { type Entries, isRetired, withoutType } from "../../machine/catalog.js";
+import { typeInUse } from "../../machine/run/purging.js";
+import { checkVersions } from "../../machine/shapes.js";
 import type { Plan } from "../mesh/plan.js";
 import { placementWording } from "../wording.js";
 
@@ -58,13 +61,18 @@ export type CheckedPlacementGroup = CheckedReplica<Command, boolean, "plan", Pla
 /** Throws a `TypeError` if an option is invalid. Starts nothing. */
 export function checkPlacementGroup(
   shards: number,
+  entries: Entries,
   own: OwnOptions,
   options: Omit<ReplicaOptions<never>, "machine">,
 ): CheckedPlacementGroup {
   // A node without shards must not take this cluster for its own.
   const { token = "synod" } = options;
   const machine = placementMachine();
-  const checkState = (): void => checkShards(planIn(machine), shards);
+  const checkState = (): void => {
+    const plan = planIn(machine);
+    checkShards(plan, shards);
+    if (plan !== null) checkVersions(plan.catalog.entries, entries);
+  };
   return checkReplica(
     { ...LOG, ...own, shards, checkState, wording: placementWording(shards) },
     { ...options, machine, token: tokenWithShards(token) },
@@ -99,4 +107,17 @@ export function revisePlan(
   changes: Partial<Plan>,
 ): Promise<boolean> {
   return embedded.propose({ planShards: [revision, changes] });
+}
+
+/** Call this when no shard has anything of the type left (O13). */
+export async function forgetInPlan(group: PlacementGroup, type: string): Promise<void> {
+  for (;;) {
+    const plan = await group.embedded.read("plan");
+    const entry = plan?.catalog.entries.get(type);
+    if (plan === null || entry === undefined) return;
+    if (!isRetired(entry)) throw typeInUse(type);
+    const { generation, sum, entries } = plan.catalog;
+    const catalog = { generation: generation + 1, sum, entries: withoutType(entries, type) };
+    await revisePlan(group, plan.revision, { catalog });
+  }
 }

@@ -1,6 +1,7 @@
 // Takes a program's calls, reads and watches to the shards of their keys. It never asks the placement group.
 import { type CancelSignal, checkSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
+import { allKnow } from "../../../base/protocol-versions.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import type { WatchOptions } from "../../../library/api/watch.js";
 import { differingPaths } from "../../../library/machine/differing-paths.js";
@@ -12,9 +13,9 @@ import { shardOf } from "../../machine/ids.js";
 import type { Call } from "../../machine/operations.js";
 import { type Packed, pack, packedBytes, unpack } from "../../machine/outcomes.js";
 import type { Page, Question } from "../../machine/reading.js";
-import type { RemoteTask } from "../../machine/tasks.js";
+import type { ForgetType, RemoteTask } from "../../machine/tasks.js";
 import type { Backend, Inspection } from "../../node/backend.js";
-import { notInForce } from "../../node/group.js";
+import { notInForce, releasesUnknown } from "../../node/group.js";
 import { paged } from "../../node/handles.js";
 import type { Freshness, ReplyMessage, Request, RouterPort } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
@@ -149,12 +150,22 @@ export class Router implements RouterPort, Backend, Admission {
   }
 
   /** It is not subject to the limit on memory, because a leader has few in flight. */
-  async perform(shard: number, task: RemoteTask): Promise<unknown> {
+  async perform(shard: number, task: RemoteTask | ForgetType): Promise<unknown> {
     await this.#untilFormed(undefined);
     this.checkOpen();
     return unpack(
       await entryFor(this.routes, shard).request({ kind: "task", task: pack(task, "a task") }, {}),
     );
+  }
+
+  async knowsSafeDeploys({ signal }: ReadOptions = {}): Promise<boolean> {
+    const knows = (feature: "objects" | "safeDeploys"): boolean =>
+      this.view.stage === "formed" && allKnow(this.view.plan, feature);
+    await this.#untilFormed(signal);
+    await waitUntil(this, () => knows("objects"), { at: this.clock.now() + this.#timeoutMs, signal });
+    this.checkOpen();
+    if (!knows("objects")) throw releasesUnknown();
+    return knows("safeDeploys");
   }
 
   #routeTo(id: string): Route {

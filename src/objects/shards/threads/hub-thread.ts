@@ -3,7 +3,7 @@ import { workerData } from "node:worker_threads";
 import { announceLeftoversTo } from "../../../library/node/backup/leftovers.js";
 import type { Logger } from "../../../library/replica/status.js";
 import { checkNode, startHub, timingOf } from "../assembly.js";
-import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../backups/backups.js";
+import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../backups/backup-files.js";
 import { closeAll } from "../host/host.js";
 import { withProviders } from "./lent-credentials.js";
 import { sentError, withError } from "./sent-error.js";

@@ -136,8 +136,8 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   const started = hub.ask("call", "started", []).then(() => {}, failed);
   void Promise.allSettled([started]);
 
-  const forwarded = <Name extends keyof Control>(name: Name): Control[Name] =>
-    ((...values: unknown[]) => hub.ask("call", name, values)) as Control[Name];
+  const forwarded = <Name extends keyof Control>(name: Name): Required<Control>[Name] =>
+    ((...values: unknown[]) => hub.ask("call", name, values)) as Required<Control>[Name];
   const control: Control = {
     transferLeadership: forwarded("transferLeadership"),
     addMember: forwarded("addMember"),
@@ -149,6 +149,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     changePriority: forwarded("changePriority"),
     keepState: forwarded("keepState"),
     resetTime: forwarded("resetTime"),
+    forgetInPlan: forwarded("forgetInPlan"),
     ...read,
     crashed,
     started: () => started,

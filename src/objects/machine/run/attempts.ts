@@ -1,0 +1,122 @@
+// Finds work that kills its leader, which no time limit prevents. A dead leader cannot say why it has
+// died, so it notes in the log what it is about to run, and deletes the note afterwards.
+// Rule: work is set aside only if a leader has died with it, and then another while it ran nothing else (O12).
+import {
+  ATTEMPTS_PREFIX,
+  type Attempts,
+  contentOf,
+  messagesIn,
+  noteOf,
+  recordOf,
+} from "../../store/message-records.js";
+import { effectIn } from "../../store/records.js";
+import type { Rows } from "../../store/store.js";
+import type { Draft } from "../draft.js";
+import { ObjectFailed, SET_ASIDE } from "../object-failed.js";
+import type { Task, WorkSource } from "../tasks.js";
+import { failAlarm } from "./alarms.js";
+import { retryEffect } from "./effects.js";
+import { KilledLeaders } from "./failures.js";
+import { blockInbox } from "./messages.js";
+import { LONGEST_RETRY_MS, type Run } from "./run.js";
+
+/**
+ * An effect takes too long for a reservation, so it has no such proof against it. This is more than the leaders that a
+ * rolling deploy of three copies stops.
+ */
+const MOST_LOST_EFFECT_ATTEMPTS = 4;
+
+/** How the work is to run: in a batch with others, or under a reservation. An error reports that it is set aside. */
+export type Verdict = "together" | "alone" | ObjectFailed;
+
+interface NextWork {
+  /** Differs from that of any other work of its object, and changes when it fails. */
+  readonly name: string;
+  setAside(run: Run): ObjectFailed;
+}
+
+function noteIdOf({ kind, object }: WorkSource): string {
+  return `${ATTEMPTS_PREFIX}${object} ${kind}`;
+}
+
+function nextWorkOf(draft: Draft, { kind, object }: WorkSource): NextWork | null {
+  if (kind === "alarm") {
+    const alarm = draft.get(object)?.alarms[0];
+    if (alarm === undefined) return null;
+    return {
+      name: `${alarm.command} ${alarm.at}`,
+      setAside: (run) => failAlarm(run, { id: object, time: alarm.at }, alarm.command, new KilledLeaders()),
+    };
+  }
+  const inbox = contentOf(draft, "inboxes", object);
+  const [first] = messagesIn(draft, "inboxes", object);
+  if (inbox === null || first === undefined) return null;
+  return {
+    name: `${first.message.id} ${inbox.failures}`,
+    setAside: (run) => blockInbox(run, inbox, first.message, new KilledLeaders()),
+  };
+}
+
+export function beginAttempt(run: Run, source: WorkSource): Verdict {
+  const { draft, time } = run;
+  const { count = 0, reservedFor = null } = noteOf<Attempts>(draft, noteIdOf(source)) ?? {};
+  const next = count >= 2 ? nextWorkOf(draft, source) : null;
+  if (next !== null && next.name === reservedFor) {
+    endAttempt(run, source);
+    return next.setAside(run);
+  }
+  // It expires, because its work may be canceled before another leader gets to it.
+  draft.put(
+    "notes",
+    noteIdOf(source),
+    time + LONGEST_RETRY_MS,
+    recordOf({ count: count + 1, reservedFor: null }),
+  );
+  return count === 0 ? "together" : "alone";
+}
+
+export function endAttempt({ draft }: Run, source: WorkSource): void {
+  draft.delete("notes", noteIdOf(source));
+}
+
+/** Call this in the batch that reserves time for `task`. */
+export function noteReservation(draft: Draft, task: Task): void {
+  if (task.kind !== "alarm" && task.kind !== "receive") return;
+  const source: WorkSource =
+    task.kind === "alarm" ? { kind: "alarm", object: task.due.id } : { kind: "message", object: task.id };
+  const id = noteIdOf(source);
+  const attempts = noteOf<Attempts>(draft, id);
+  if (attempts === null) return;
+  const reservedFor = nextWorkOf(draft, source)?.name ?? null;
+  draft.put("notes", id, draft.row("notes", id)?.due ?? null, recordOf({ ...attempts, reservedFor }));
+}
+
+/** How many leaders in a row have begun the effect, and have not survived it. */
+export function lostAttemptsOf(rows: Rows, effect: string): number {
+  return noteOf<Attempts>(rows, ATTEMPTS_PREFIX + effect)?.count ?? 0;
+}
+
+/** Returns what is to be reported if the effect is set aside instead. */
+export function beginEffect(run: Run, id: string): ObjectFailed | null {
+  const { draft, time } = run;
+  const count = lostAttemptsOf(draft, id);
+  const row = draft.row("effects", id);
+  if (row === null || count < MOST_LOST_EFFECT_ATTEMPTS) {
+    draft.put(
+      "notes",
+      ATTEMPTS_PREFIX + id,
+      time + LONGEST_RETRY_MS,
+      recordOf({ count: count + 1, reservedFor: null }),
+    );
+    return null;
+  }
+  const { object, name } = effectIn(row.record);
+  const cause = new KilledLeaders();
+  draft.delete("notes", ATTEMPTS_PREFIX + id);
+  retryEffect(run, { id, time }, cause);
+  return new ObjectFailed("EFFECT_FAILED", object, `the effect ${name}`, cause, SET_ASIDE);
+}
+
+export function effectSurvived({ draft }: Run, id: string): void {
+  draft.delete("notes", ATTEMPTS_PREFIX + id);
+}

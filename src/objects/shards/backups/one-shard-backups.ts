@@ -1,0 +1,51 @@
+// The backups of a node with one shard. Its replica's snapshot is the database's file, which still has removed objects
+// in its packs and free pages, so the rows are copied out of that.
+import { rm, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { NodeDisk } from "../../../library/node/directory/node-disk.js";
+import { withBackup } from "../../../library/node/embedded-storage.js";
+import type { ObjectReplica } from "../../node/calls/group-log.js";
+import type { NodeSnapshot } from "../../node/node-snapshot.js";
+import { BackupFiles, type BackupFilesOptions } from "./backup-files.js";
+
+/** The snapshot, the database in it, and the new database. */
+const COPIES = 3;
+
+export class OneShardBackups {
+  readonly #replica: ObjectReplica;
+  readonly #dataDir: string;
+  readonly #files: BackupFiles;
+  readonly #tidied: Promise<unknown>;
+
+  constructor(replica: ObjectReplica, options: BackupFilesOptions) {
+    this.#replica = replica;
+    this.#dataDir = options.dataDir;
+    this.#files = new BackupFiles(options, (text, error) => replica.report(text, error));
+    // Only a replica that has started has locked the directory.
+    this.#tidied = Promise.allSettled([replica.started()]).then(() => replica.isOpen && this.#files.tidy());
+    void replica.crashed.then(() => this.close());
+  }
+
+  async snapshot(): Promise<NodeSnapshot> {
+    const replica = this.#replica;
+    const whole = await replica.snapshot();
+    const neededBytes = COPIES * whole.bytes;
+    await this.#tidied;
+    if ((await NodeDisk.in(this.#dataDir).freeBytes()) < neededBytes) {
+      replica.report(
+        `this backup may contain the data of removed objects, because leaving it out takes ${Math.ceil(neededBytes / 2 ** 20)} MiB in ${this.#dataDir}: free some space, and take another`,
+      );
+      return whole;
+    }
+    return this.#files.make(async (rows, folder) => {
+      const path = join(folder, "whole");
+      await writeFile(path, whole.pieces);
+      await withBackup(path, (backup) => rows.add(backup.state()));
+      await rm(path);
+    });
+  }
+
+  close(): Promise<void> {
+    return this.#files.close();
+  }
+}
