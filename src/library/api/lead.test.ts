@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { LedCluster } from "../../../test/support/led-cluster.js";
 import { NotLeading } from "../machine/machine.js";
+import { OutcomeUnknown } from "../replica/calls/errors.js";
 import type { Leadership } from "./lead.js";
 
 interface Run extends Leadership {
@@ -150,5 +151,15 @@ test("after it was stopped, the work does not run any more", async () => {
     name: "TypeError",
     message: /^lead takes a function/,
   });
+  await c.closeAll();
+});
+
+test("a ballot that takes too long to begin is tried again, and is no fault of the work", async (t) => {
+  const c = await started(1);
+  const timeOut = () => Promise.reject(new OutcomeUnknown("no outcome in time"));
+  t.mock.method(c.replica(1), "proposeEncoded", timeOut, { times: 1 });
+  const runs = leadEverywhere(c);
+  await c.clock.until(() => runs.length === 1);
+  assert.deepEqual([runs[0]!.begun, c.faults(1)], [runs[0]!.ballot, []]);
   await c.closeAll();
 });

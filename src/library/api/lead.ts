@@ -4,7 +4,7 @@
 import { newAbortion, type PlatformSignal } from "../../base/cancel.js";
 import { messageOf } from "../../base/thrown.js";
 import { NotLeading } from "../machine/machine.js";
-import { Closed, OutcomeUnknown, Unavailable } from "../replica/calls/errors.js";
+import { Closed, isBusy, OutcomeUnknown, Unavailable } from "../replica/calls/errors.js";
 import type { Replica } from "../replica/replica.js";
 import { pause, waitUntil } from "./waiting.js";
 
@@ -72,14 +72,18 @@ async function leadOnce<C, R, Q, A>(
       stopping = clock.at(clock.now() + STOPPING_MS, () => replica.report(STILL_RUNS));
   });
   while (!signal.aborted) {
+    let hasBegun = false;
     try {
       await begin(replica, ballot, signal);
+      hasBegun = true;
       if (!signal.aborted) await work({ ballot, signal });
       break;
     } catch (error) {
       // The work can learn that another replica leads a moment before this one does.
       if (error instanceof NotLeading) await pause(replica, RETRY_MS, signal);
-      if (!signal.aborted || !isInterruption(error, signal)) {
+      // A cluster that is too busy to begin is no failure of the work, which has not run.
+      const isHarmless = (!hasBegun && isBusy(error)) || (signal.aborted && isInterruption(error, signal));
+      if (!isHarmless) {
         const next = signal.aborted ? "" : "; it runs again in a second";
         replica.report(`the function passed to lead has failed: ${messageOf(error)}${next}`, error);
       }
