@@ -221,3 +221,25 @@ test("a caller's node gives up its own run of a refused command", async (t) => {
   await assert.rejects(follower.objects.wallet.get("ann").commands.credit(1), /a typo/);
   assert.equal(runs, 2);
 });
+
+test("an alarm that is set aside stays listed when another alarm of its uncached object runs", async (t) => {
+  const { start } = await clusterOf(t);
+  const wallet = jsonObject({
+    initial: { cents: 0 },
+    commands: {
+      endless,
+      credit,
+      remind: (_state, command: string, { schedule, now }) => schedule(command, now, 1),
+    },
+    queries: { cents: (state) => state.cents },
+  });
+  const node = start({ wallet }, { cacheSize: 0, requestTimeoutMs: 2000 });
+  await node.ready();
+  const ann = node.objects.wallet.get("ann");
+  const setAside = async () => (await all(node.pending({ failing: true }))).filter((work) => work.isSetAside);
+  await ann.commands.remind("endless");
+  await until(() => node.status().backlog?.failing.some((work) => work.isSetAside) === true);
+  await ann.commands.remind("credit");
+  await until(async () => (await ann.queries.cents()) === 1);
+  assert.equal((await setAside()).length, 1);
+});

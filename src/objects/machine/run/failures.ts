@@ -47,7 +47,9 @@ export function forgetAlarmFailures(
   after: readonly Alarm[],
 ): void {
   for (const alarm of before) {
-    if (alarm.failures > 0 && !after.includes(alarm))
+    // The lists may come from two decodings of the object, so their alarms are compared by value.
+    const stillFails = ({ command, failures }: Alarm): boolean => command === alarm.command && failures > 0;
+    if (alarm.failures > 0 && !after.some(stillFails))
       forgetFailure(run, { kind: "alarm", object, id: alarm.command });
   }
 }
