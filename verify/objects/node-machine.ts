@@ -62,6 +62,7 @@ export interface Running {
   readonly machine: NodeMachine;
   readonly process: Process;
   readonly release: number;
+  readonly account: AccountRelease | null;
   /** The name of its program's edition. */
   readonly edition: string;
 }
@@ -155,7 +156,7 @@ export class NodeMachine extends Machine {
       { ...ownOptions, ...equipment },
       { ...replica, driver, ...options, dataDir: this.name, objects, cacheSize },
     );
-    this.running = { node, machine: this, process, release, edition: edition.name };
+    this.running = { node, machine: this, process, release, account, edition: edition.name };
     node.on("fault", ({ text, error }) => {
       this.tell(`warns: ${text}`);
       if (error instanceof ObjectFailed && error.code === "MESSAGE_REFUSED")

@@ -73,7 +73,7 @@ export function accountOf({ migrations, bug }: AccountRelease, observer: Account
       remind: (_state: State, ms: number, { schedule, now }: ObjectContext) =>
         schedule("credit", now + ms, 0),
     },
-    queries: { cents: centsIn },
+    queries: { cents: (state: State) => ({ cents: centsIn(state), migrations: migrations.length }) },
     effects: {
       charge(cents: number, { key, id, objects }: EffectContext) {
         observer.onEffect(id);

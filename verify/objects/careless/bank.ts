@@ -107,7 +107,12 @@ export class Bank {
   }
 
   #read(key: string): Promise<number> {
-    return this.insist((node) => node.objects.account.get(key).queries.cents());
+    return this.insist(async (node, { account }) => {
+      const { cents, migrations } = await node.objects.account.get(key).queries.cents();
+      if (migrations > account!.migrations.length)
+        this.cluster.model.reached.add("a query of an older program is answered by a newer one");
+      return cents;
+    });
   }
 
   async pending(options: PendingOptions = {}): Promise<PendingWork[]> {

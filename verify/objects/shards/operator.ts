@@ -142,7 +142,13 @@ export async function replaceInTurn(cluster: ShardCluster): Promise<void> {
     if (!isDone()) cluster.reach("a new node restarts before it is ready");
     first.stop(dice.chance(0.5));
     first.speedUpCopies();
-    await cluster.until(isDone, () => `progress: ${first.name} is never ready`);
+    // The slow copies come one after the other, so each gets its own time.
+    for (let most = first.copies.size; !isDone(); most = first.copies.size) {
+      await cluster.until(
+        () => isDone() || first.copies.size > most,
+        () => `progress: ${first.name} is never ready`,
+      );
+    }
     first.slownessOfNewCopies = undefined;
     first.speedUpCopies();
     if (first.isGone || second.isGone) return;
