@@ -316,6 +316,11 @@ export class Replica<C, R, Q, A> {
     return this.#running?.time.now() ?? this.options.clock.wallNow();
   }
 
+  /** The own time of day, unless most of the compared clocks agree on another. */
+  majorityNow(): number {
+    return this.#running?.time.majorityNow() ?? this.options.clock.wallNow();
+  }
+
   get isTimeReady(): boolean {
     // This notices a jump of the clock.
     this.wallNow();

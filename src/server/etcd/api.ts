@@ -134,7 +134,7 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
   const store = new StoreCalls(replica, headers, maxRequestBytes, memory, starts, options);
   const { hasCertificateUsers = false, audit } = auth;
   const format = auth.tokens ?? simpleTokens(access, options.clusterId, auth.tokenTtlMs ?? TOKEN_TTL_MS);
-  const tokens = new Tokens(format, access, replica);
+  const tokens = new Tokens(format, access, { wallNow: () => replica.majorityNow() });
   const gate = new Gate({
     catchUp,
     replica,

@@ -72,6 +72,16 @@ for (const minutes of [10, -10]) {
   });
 }
 
+test("a clock that is behind does not revive a token on the only other member", async (t) => {
+  const { app, cluster, machine, replica } = await secured(t, { size: 2 });
+  machine.process!.life.wallAhead += 3_600_000;
+  assert.ok(
+    replica.wallNow() < cluster.member("b").replica.wallNow() + 60_000,
+    "commands get the earlier time",
+  );
+  assert.equal(await app.outcome("range", READ), BAD_TOKEN);
+});
+
 test("a simple token ends unless it is used, but its open streams go on", async (t) => {
   const { app, machine } = await secured(t);
   const watch = app.open("watch", { createRequest: READ });

@@ -68,6 +68,7 @@ export class ClusterClock {
   /** As of the last comparison. */
   #own: Offset = Number.NaN;
   #correctionMs = 0;
+  #hasMajority = false;
   #stateTime = 0;
   #isKnown = false;
   /** Null unless it has been started and not stopped. */
@@ -101,6 +102,12 @@ export class ClusterClock {
     if (wasReset) this.startOver();
     else if (hasJumped(wall - clock.now(), this.#own)) this.askAll();
     return wall + this.#correctionMs;
+  }
+
+  /** Like `now`, but only a majority overrules the own clock. For an expiry, the earlier time is not the safer one. */
+  majorityNow(): number {
+    const now = this.now();
+    return this.#hasMajority ? now : now - this.#correctionMs;
   }
 
   /** The other clocks may just have been corrected, and an old reading would move the time ahead again. */
@@ -154,6 +161,8 @@ export class ClusterClock {
     const median = clocks[Math.floor((clocks.length - 1) / 2)]!;
     this.#own = own;
     this.#correctionMs = agree(median.aheadMs, 0) ? 0 : Math.round(median.aheadMs);
+    this.#hasMajority =
+      2 * clocks.filter(({ aheadMs }) => agree(aheadMs, median.aheadMs)).length > clocks.length;
 
     // If the own clock has jumped since a reading, the other one may have jumped too.
     const current = others.filter((peer) => !hasJumped(own, this.#readings.get(peer)?.own ?? Number.NaN));

@@ -92,6 +92,10 @@ export class Timekeeper {
     return this.#clock.now();
   }
 
+  majorityNow(): number {
+    return this.#clock.majorityNow();
+  }
+
   /** Whether a command may get the time that `now` has just returned. */
   get isReady(): boolean {
     return this.#clock.isKnown && !this.#hasTimeOfBadBackup;
