@@ -12,7 +12,8 @@ import { NodeDisk } from "./node-disk.js";
 import { memberDataIn } from "./whole-directory.js";
 
 /** Where the machines of `synod/sqlite` and `synod/objects` keep their states. */
-const MACHINE_FOLDERS = ["objects", "shards", "sqlite"];
+const MACHINE_FOLDERS = ["objects", "sqlite"];
+const SHARDS_FOLDER = "shards";
 
 /** A member's data directory, and the folders directly in it. */
 export interface DataDirectory {
@@ -59,9 +60,22 @@ async function unfinishedFolder(directory: DataDirectory): Promise<string> {
 /** For a replica that gets a new place by itself, before it opens its data directory. Returns the folder, if any. */
 export async function setAsideIfForked(dataDir: string): Promise<string | null> {
   if (!existsSync(join(dataDir, OUSTED_NAME))) return null;
+  // Only the placement group is known to have forked, and a shard may be unable to do without its copy here (H11).
+  if (existsSync(join(dataDir, SHARDS_FOLDER))) return null;
   const directory = directoryAt(dataDir);
-  if ((await readOusting(directory.files()))?.forkedBy === undefined) return null;
+  const ousting = await readOusting(directory.files());
+  if (ousting?.forkedBy === undefined) return null;
+  // The new member would start on the state that was left behind.
+  if (ousting.isDurable === true && !(await hasKnownMachine(dataDir))) return null;
   return directory.pathOf(await setAside(directory));
+}
+
+/** An interrupted start may have moved the machine's folder already. */
+async function hasKnownMachine(dataDir: string): Promise<boolean> {
+  const aside = (await readdir(dataDir)).filter((name) => name.startsWith(`${OUSTED_NAME}-`));
+  return [".", ...aside].some((place) =>
+    MACHINE_FOLDERS.some((name) => existsSync(join(dataDir, place, name))),
+  );
 }
 
 export function directoryAt(dataDir: string): DataDirectory {

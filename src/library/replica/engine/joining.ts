@@ -109,7 +109,8 @@ export class Joining<C, R, Q, A> implements Phase<C> {
   #onOutvoted(forkedBy: Slot): void {
     const others = this.peers.members.filter(({ id }) => id !== this.context.options.id);
     const addresses = others.map(({ address }) => address);
-    this.#oust({ addresses, acknowledged: "any writes that only its history has", forkedBy });
+    const isDurable = this.opened.machine.durable !== undefined;
+    this.#oust({ addresses, acknowledged: "any writes that only its history has", forkedBy, isDurable });
   }
 
   /** The replica stops at once, but its owner hears of it only when no restart can undo that (G4, G12). */

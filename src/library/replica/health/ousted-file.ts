@@ -19,6 +19,8 @@ export interface Ousting {
   readonly acknowledged: string | null;
   /** Only if a majority has another history: a slot by which the two differ. */
   readonly forkedBy?: number;
+  /** Only with `forkedBy`: the machine saves its state itself. */
+  readonly isDurable?: boolean;
 }
 
 /** Why the replica has stopped, and does not start again. */
@@ -49,7 +51,9 @@ function formedAgain({ addresses, acknowledged }: Ousting): Sentence {
 function forked(slot: number): Sentence {
   return new Sentence([
     say`a majority of the cluster has another history than this ${REPLICA} (they differ by slot ${slot}), as happens after going back to copies of disks, so it has stopped serving. `,
-    say`Its data may have writes that the cluster lacks, and is kept. With discovery, it sets that aside and joins again at its next start; otherwise, ${advice("replaceOusted")}`,
+    say`Its data may have writes that the cluster lacks, and is kept. With discovery, it sets that aside and joins again at its next start, `,
+    say`unless it has shards, or a storage or durable machine of your own: then move all its data away yourself, including the machine's state. `,
+    say`Without discovery, ${advice("replaceOusted")}`,
   ]);
 }
 

@@ -39,12 +39,15 @@ for (const shards of [1, 2]) {
     await add([1, 2], "after");
 
     let late = open(3);
-    // With shards, the whole node stops only if the placement group has forked too.
+    let isMovedByHand = false;
+    // With shards, the whole node stops only if the placement group has forked too. Then the operator decides.
     void late.crashed.then(async () => {
       await late.close();
+      isMovedByHand = shards > 1;
+      if (isMovedByHand) renameSync(dataDirOf(3), `${dataDirOf(3)}-forked`);
       late = open(3);
     });
-    await until(() => faults.some(({ text }) => /now in .*ousted/.test(text)));
+    await until(() => isMovedByHand || faults.some(({ text }) => /now in .*ousted/.test(text)));
     await late.ready();
     await until(() => late.status().alarms.length === 0);
     assert.deepEqual(await late.objects.cart.get("ada").queries.items(), ["before", "after"]);
