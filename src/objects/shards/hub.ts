@@ -59,6 +59,8 @@ export class Hub implements HubPort {
   #identity: Identity | null = null;
   #plan: Plan | null = null;
   #isPlanConfirmed = false;
+  /** `held`: there is a plan, but the hosts have not been given it. */
+  #copies: "unplanned" | "held" | "started" = "unplanned";
   #resets = 0;
   /** The other nodes lack the newest report. */
   #isReportDue = false;
@@ -114,7 +116,8 @@ export class Hub implements HubPort {
         this.warn({ code: "STOPPED", text: `this node has stopped: ${error.message}` });
     });
     this.placementGroup.replica.waiters.observe(() => {
-      if (this.#refusal !== this.view.refusal) this.#viewChanged();
+      const isReleased = this.#copies === "held" && !this.#mayHaveRival;
+      if (isReleased || this.#refusal !== this.view.refusal) this.#viewChanged();
     });
     this.#followPlan().catch(this.fail);
     this.#confirmPlan().catch(this.fail);
@@ -214,6 +217,12 @@ export class Hub implements HubPort {
     return options.policy?.refusal ? (fenceReason ?? undefined) : undefined;
   }
 
+  /** Beside the old cluster, restored copies would take commands, and run its alarms and effects again (G10). */
+  get #mayHaveRival(): boolean {
+    const { policy } = this.placementGroup.replica.options;
+    return policy?.holdsCommands === true || Boolean(policy?.refusal);
+  }
+
   get #report(): NodeReport {
     return {
       facts: this.#options.facts,
@@ -246,7 +255,11 @@ export class Hub implements HubPort {
       this.#plan === null
         ? { ...surroundings, stage: "joining" }
         : plannedView(surroundings, this.#plan, this.#isPlanConfirmed);
-    for (const part of [...this.#hosts, this.#router, this.#planner, this.backups]) part.onView(this.view);
+    if (this.#plan !== null && this.#copies !== "started")
+      this.#copies = this.#mayHaveRival ? "held" : "started";
+    const ofHosts: View = this.#copies === "held" ? { ...surroundings, stage: "joining" } : this.view;
+    for (const host of this.#hosts) host.onView(ofHosts);
+    for (const part of [this.#router, this.#planner, this.backups]) part.onView(this.view);
   }
 
   async close(): Promise<void> {

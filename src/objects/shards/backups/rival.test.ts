@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../../test/support/until.js";
 import { cart, clusterOf } from "../../objects-for-tests.js";
+import { Copy } from "../host/copy.js";
 
-test("the restored node is not ready, and answers no call", async (t) => {
+test("the restored node is not ready, starts no copy, and answers no call", async (t) => {
   const { folder, members, start } = await clusterOf(t, [1, 2]);
   const secret = "the secret of this year";
   const alone = (id: number) => ({
@@ -25,15 +26,18 @@ test("the restored node is not ready, and answers no call", async (t) => {
   await Promise.all([original.close(), restoring.close()]);
 
   const discover = { hosts: Object.values(members), size: 2 };
-  const [, restored] = [1, 2].map((id) =>
+  const restart = (id: number) =>
     start(
       { cart },
       { ...alone(id), id: undefined, members: undefined, discover, address: members[id], name: `n${id}` },
-    ),
-  );
+    );
+  await restart(1).ready();
+  const copyStarts = t.mock.method(Copy.prototype, "start");
+  const restored = restart(2);
   const rivals = /belong to different clusters/;
-  await until(() => rivals.test(restored!.status().alarms.join()));
-  await assert.rejects(restored!.ready({ signal: AbortSignal.timeout(1000) }), rivals);
-  const { commands, queries } = restored!.objects.cart.get("ada");
+  await until(() => rivals.test(restored.status().alarms.join()));
+  await assert.rejects(restored.ready({ signal: AbortSignal.timeout(1000) }), rivals);
+  const { commands, queries } = restored.objects.cart.get("ada");
   await Promise.all([queries.items(), commands.add("milk")].map((call) => assert.rejects(call, rivals)));
+  assert.equal(copyStarts.mock.callCount(), 0, "a copy would run alarms and effects");
 });
