@@ -8,7 +8,7 @@ import { MemberRemoved } from "../../../src/library/replica/members/member-error
 import { DataDirectoryError } from "../../../src/library/wal/data-directory-error.js";
 import type { BundleMessage } from "../../../src/library/wire/peer-message.js";
 import type { Simulated } from "../../../src/objects/shards/assembly.js";
-import type { Folders } from "../../../src/objects/shards/host/copy-folders.js";
+import { type Folders, KEPT } from "../../../src/objects/shards/host/copy-folders.js";
 import { decodeBundle } from "../../../src/objects/shards/mesh/bundle-format.js";
 import type { NodeReport } from "../../../src/objects/shards/mesh/reports.js";
 import { failingDriver } from "../../../src/sqlite/machines-for-tests.js";
@@ -229,6 +229,13 @@ export class ShardMachine extends NodeMachine {
   }
 
   #folders({ life }: Process): Folders {
+    const remove = async (path: string): Promise<void> => {
+      await sleep(life, 5);
+      const { shard } = this.copies.get(path)!;
+      this.tell(`* deletes ${path}`);
+      this.copies.delete(path);
+      this.#cluster.onDeleted(shard);
+    };
     return {
       list: async (parent) => {
         await sleep(life, 0.1);
@@ -236,15 +243,12 @@ export class ShardMachine extends NodeMachine {
           .filter((path) => dirname(path) === parent)
           .map((path) => basename(path));
       },
-      // No disk goes back in time here, so no history forks.
-      rename: async (path) => this.#cluster.site.log.violate(`keepsRightDisk: ${path} is set aside`),
-      remove: async (path) => {
-        await sleep(life, 5);
-        const { shard } = this.copies.get(path)!;
-        this.tell(`* deletes ${path}`);
-        this.copies.delete(path);
-        this.#cluster.onDeleted(shard);
-      },
+      // No disk goes back in time here, so no history forks, and the cluster must do without the files that are kept.
+      rename: (path, to) =>
+        to.endsWith(KEPT)
+          ? remove(path)
+          : Promise.resolve(this.#cluster.site.log.violate(`keepsRightDisk: ${path} is set aside`)),
+      remove,
     };
   }
 

@@ -4,6 +4,8 @@ import { dirname, join } from "node:path";
 import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 
 export const SHARDS_NAME = "shards";
+/** Ends the name of a folder whose member may have been removed only in another history (G12). */
+export const KEPT = ".kept";
 const REMOVED = ".removed";
 
 /** The simulator has another implementation. */

@@ -11,7 +11,7 @@ import type { Share } from "../../machine/saved-objects.js";
 import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
 import { entryFor, type PlannedView } from "../mesh/view.js";
 import { Copy, type HostOptions } from "./copy.js";
-import { findCopy, folderOf } from "./copy-folders.js";
+import { findCopy, folderOf, KEPT } from "./copy-folders.js";
 
 const FIRST_RESTART_MS = 500;
 const LONGEST_RESTART_MS = 30_000;
@@ -136,6 +136,22 @@ export class CopyKeeper {
       );
   }
 
+  /**
+   * One roster may be of a history that will lose (G12). So this takes the copy's own, or else those of all other
+   * connected copies, of which one must have a leader.
+   */
+  #hasSurelyNoVote(id: number, { network: { identity } }: Copy): boolean {
+    const isThisCopy = (member: ShardMember): boolean =>
+      member.id === id && (identity === null || (member.diskId ?? identity.diskId) === identity.diskId);
+    const deniesVote = ({ members }: CopyReport): boolean =>
+      !members.some((member) => member.isVoter && isThisCopy(member));
+    const joined = this.#copies.filter(({ nextId }) => nextId > 0);
+    const own = joined.find(({ node }) => node === this.#view.self);
+    if (own !== undefined && deniesVote(own)) return true;
+    const others = joined.filter((copy) => copy !== own);
+    return others.every(deniesVote) && others.some(({ leader }) => leader !== 0);
+  }
+
   /** Resolves when the node closes, or the copy has been deleted or set aside. Rejects if it has failed. */
   async #run(id: number): Promise<void> {
     const { hub, folders, dataDir } = this.#options;
@@ -150,6 +166,7 @@ export class CopyKeeper {
       () => this.#isClosing || !replica.isOpen || this.#isRemoved(id) || this.#hasWrongFolder(copy),
     );
     const isWrong = this.#hasWrongFolder(copy);
+    const mayDelete = this.#hasSurelyNoVote(id, copy);
     await copy.group.runner
       .closeWith(() => replica.close())
       .finally(() => {
@@ -158,12 +175,19 @@ export class CopyKeeper {
     if (replica.failure instanceof MemberRemoved) this.#removed.add(id);
     const folder = folderOf(dataDir, this.#shard, id);
     if (replica.failure instanceof Ousted && replica.failure.isForked) return this.#setAside(folder);
-    if (isWrong)
+    if (isWrong && mayDelete)
       hub.warn({
         text: `shard ${this.#shard}: deleting ${folder}: it was created after this copy lost its data, so it can never vote`,
       });
-    if (isWrong || this.#isRemoved(id)) await folders.remove(folder);
-    else if (replica.failure !== null && !this.#isClosing) throw replica.failure;
+    if (isWrong || this.#isRemoved(id)) {
+      await (mayDelete ? folders.remove(folder) : folders.rename(folder, folder + KEPT));
+      if (!mayDelete)
+        hub.warn({
+          text:
+            `shard ${this.#shard}: another copy says that the one here is no longer a member, which is not confirmed, ` +
+            `so its files are now in ${folder}${KEPT}: delete them once the shard serves and lacks no writes`,
+        });
+    } else if (replica.failure !== null && !this.#isClosing) throw replica.failure;
   }
 
   /** From then on, the copy counts as lost, and the shard's leader replaces it (G12). */

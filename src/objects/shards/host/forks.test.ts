@@ -5,6 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../../test/support/until.js";
 import { cart, clusterOf } from "../../objects-for-tests.js";
+import { idleReport } from "../mesh/reports.js";
+import { Host } from "./host.js";
 
 const IDS = [1, 2, 3];
 
@@ -53,3 +55,20 @@ for (const shards of [1, 2]) {
     assert.deepEqual(await late.objects.cart.get("ada").queries.items(), ["before", "after"]);
   });
 }
+
+test("a voter keeps its files if only a copy without a leader says that it was removed", async (t) => {
+  const { folder, start } = await clusterOf(t);
+  const onView = t.mock.method(Host.prototype, "onView");
+  await start({ cart }, { shards: 2 }).ready();
+  const last = onView.mock.calls.at(-1)!;
+  const [view] = last.arguments;
+  assert.ok(view.stage === "formed");
+  const forked = { ...idleReport(0, 2, 2, "running"), nextId: 3 };
+  const shards = view.shards.map((each) =>
+    each.shard === 0 ? { ...each, copies: [...each.copies, forked] } : each,
+  );
+  (last.this as Host).onView({ ...view, shards });
+  const names = (): string[] => readdirSync(join(folder, "1", "shards")).sort();
+  await until(() => !names().includes("0-1"));
+  assert.deepEqual(names(), ["0-1.kept", "1-1"]);
+});
