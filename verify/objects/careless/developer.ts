@@ -29,9 +29,13 @@ async function renameField(bank: Bank): Promise<void> {
   const last = dice.pick(cluster.withState);
   const rollOut = async (): Promise<void> => {
     await bank.deploy(release, last);
-    last.downUntil = log.now + AWAY_MS;
+    const backAt = log.now + AWAY_MS;
+    last.downUntil = Number.POSITIVE_INFINITY;
     last.stop(false);
     bank.absent = last;
+    // The others must not wait for it to come back.
+    if (bank.mustServe) await bank.call("ann", "deposit", 1);
+    last.downUntil = backAt;
     await cluster.whole();
     bank.absent = null;
     await log.sleep(1000);
