@@ -69,6 +69,7 @@ async function mergeLate(bank: Bank): Promise<void> {
 async function rollBackTypo(bank: Bank): Promise<void> {
   const thereAndBack = async (): Promise<void> => {
     await bank.deploy({ migrations: [], bug: "typo" });
+    await bank.call("ann", "topUp", 5);
     await Promise.all(Array.from({ length: 8 }, () => bank.use()));
     await bank.deploy({ migrations: [] });
   };
