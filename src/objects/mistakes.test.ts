@@ -243,3 +243,18 @@ test("an alarm that is set aside stays listed when another alarm of its uncached
   await until(async () => (await ann.queries.cents()) === 1);
   assert.equal((await setAside()).length, 1);
 });
+
+test("an effect is not blamed for nodes that are closed while it waits", async (t) => {
+  const { start } = await clusterOf(t);
+  let attempts = 0;
+  const charge = () => {
+    attempts += 1;
+    return new Promise(() => {});
+  };
+  for (let starts = 1; starts <= 6; starts += 1) {
+    const node = start({ wallet: walletWith(credit, { effects: { charge } }) });
+    if (starts === 1) await node.objects.wallet.get("ann").commands.topUp();
+    await until(() => attempts === starts);
+    await node.close();
+  }
+});

@@ -3,6 +3,7 @@
 // here, even if it has changed nothing (O2). And if a batch is skipped, its tasks are run again, in order (O1).
 import { Random } from "../../../base/random.js";
 import { messageOf } from "../../../base/thrown.js";
+import { inTime } from "../../../base/wait.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { type Batch, writeOf } from "../../machine/batch.js";
@@ -21,6 +22,7 @@ import type { Pace } from "./pace.js";
 const BUSY_BATCHES = 2;
 const WORTHWHILE_TASKS = 64;
 const MOST_BATCHES = 16;
+const LAST_TASKS_MS = 500;
 /** How often a runner looks again whose tasks wait for something. */
 const RECHECK_MS = 50;
 /** Only a slow command makes a batch take this long. */
@@ -45,6 +47,8 @@ interface Chain {
 }
 
 export class Runner {
+  /** They show the next leader that this one has not crashed. It closes even if they fail. */
+  readonly tasksBeforeClose = new Set<Task>();
   readonly #log: GroupLog;
   readonly #objects: Objects;
   readonly #report: (failure: ObjectFailed) => void;
@@ -95,6 +99,8 @@ export class Runner {
     const isFree = (): boolean =>
       !this.#hasReservation && !this.#flights.some(({ isReservation }) => isReservation);
     this.#isClosing = true;
+    const last = Array.from(this.tasksBeforeClose, (task) => this.perform(task));
+    if (last.length > 0) await inTime(replica.clock, LAST_TASKS_MS, Promise.allSettled(last));
     if (!isFree()) await waitUntil(replica, isFree, { at: replica.clock.now() + finalLimitMs(replica) });
     return close();
   }

@@ -60,10 +60,12 @@ export function effectsWithSuspicion(group: Group, cluster: Cluster, term: Platf
       group.report(failure);
       return {};
     }
+    const task = { kind: "effectSurvived", id } as const;
+    runner.tasksBeforeClose.add(task);
     const ended = attempt();
     await inTime(replica.clock, SURVIVED_MS, Promise.allSettled([ended]));
+    runner.tasksBeforeClose.delete(task);
     // A leader that was only deposed tells its successor.
-    const task = { kind: "effectSurvived", id } as const;
     await failsUnlessBusy(replica, "note that an effect has done no harm", () =>
       term.aborted && replica.isOpen ? cluster.perform(objects.place.shard, task) : runner.perform(task),
     );
