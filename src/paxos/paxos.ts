@@ -110,6 +110,12 @@ export class Paxos {
     return this.state.acceptor.promised;
   }
 
+  /** Whether a majority is known to have had this replica's state, after `slot` or a later one (C1). */
+  isConfirmed(slot: Slot): boolean {
+    const { digests, self, membership } = this.state;
+    return digests.confirms(self, membership.voters, slot);
+  }
+
   /** Whether it would answer a read without asking anyone, if its clock showed `now` (R2). */
   holdsLease(now: number): boolean {
     return holdsLease(this.state, now);

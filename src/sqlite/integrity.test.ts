@@ -4,7 +4,8 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
-import { type AnySql, anySql, column, driver, execute, opened } from "./machines-for-tests.js";
+import { damageIn } from "./integrity.js";
+import { type AnySql, anySql, column, driver, execute, opened, plainDatabase } from "./machines-for-tests.js";
 import type { SqlValue } from "./sql-database.js";
 
 const META = Uint8Array.of(7);
@@ -107,4 +108,18 @@ test("a schema that this SQLite cannot parse is kept for one that can", async ()
     /cannot read the schema .* use the Node.js or the driver/,
   );
   assert.equal(readFileSync(path, "latin1"), newer);
+});
+
+test("the check of a backup compares a plain index beside a computed one, which may be stale", async () => {
+  const path = join(scratchFolder(), "backup.db");
+  const db = plainDatabase(path);
+  db.exec(`CREATE TABLE users (name, email); CREATE INDEX names ON users (name);
+    CREATE INDEX emails ON users (lower(email)); INSERT INTO users VALUES ('grace', 'HOPPER')`);
+  db.close();
+  const findingAfter = (from: string, to: string) => {
+    writeFileSync(path, readFileSync(path, "latin1").replace(from, to), "latin1");
+    return damageIn(driver, path, new AbortController().signal);
+  };
+  assert.equal(await findingAfter("hopper", "hoppes"), null);
+  assert.match(String(await findingAfter("grace", "gracd")), /index names/);
 });

@@ -91,11 +91,11 @@ export async function damageIn(
   path: string,
   signal: CancelSignal,
 ): Promise<string | null> {
-  const checks = checksOf(driver, path);
+  const { checks, computed } = checksOf(driver, path);
   const reader = backgroundReader(driver, path, FOR_CHECKS);
   try {
     for (const ofTable of checks) {
-      const verdict = await verdictOf(reader, ofTable);
+      const verdict = await verdictOf(reader, ofTable, computed);
       if (verdict !== "ok") return verdict;
       if (signal.aborted) throw signal.reason;
     }
@@ -106,29 +106,35 @@ export async function damageIn(
 }
 
 /** For each table, from the most thorough check to one that needs no function or collation of the program. */
-function checksOf(driver: SqliteDriver, path: string): string[][] {
+function checksOf(driver: SqliteDriver, path: string): { checks: string[][]; computed: ComputedIndex[] } {
   const connection = new Connection(driver, path);
   try {
     connection.exec(FOR_CHECKS);
-    const withComputedIndex = new Set(computedIndexes(connection).map(({ table }) => table));
-    return storedTables(connection).map((table) => [
-      ...(withComputedIndex.has(table) ? [] : [`PRAGMA integrity_check(${quoted(table)})`]),
+    const checks = storedTables(connection).map((table) => [
+      `PRAGMA integrity_check(${quoted(table)})`,
       `PRAGMA quick_check(${quoted(table)})`,
       `SELECT 'ok' AS verdict, count(*) FROM ${quoted(table)} NOT INDEXED`,
     ]);
+    return { checks, computed: computedIndexes(connection) };
   } finally {
     connection.close();
   }
 }
 
-/** Of the first check that can run. */
-async function verdictOf(reader: BackgroundReader, [check, ...simpler]: readonly string[]): Promise<string> {
+/** Of the first check that can run. Findings about `computed` indexes prove nothing, but may crowd out others. */
+async function verdictOf(
+  reader: BackgroundReader,
+  [check, ...simpler]: readonly string[],
+  computed: readonly ComputedIndex[] = [],
+): Promise<string> {
   try {
-    return String(Object.values((await reader.rows(check!))[0]!)[0]);
+    const findings = (await reader.rows(check!)).map((row) => String(Object.values(row)[0]));
+    const verdict = findings.find((finding) => indexIn(finding, computed) === undefined);
+    if (verdict !== undefined) return verdict;
   } catch (error) {
     if (localErrorOf(error) !== null || simpler.length === 0) throw error;
-    return verdictOf(reader, simpler);
   }
+  return verdictOf(reader, simpler);
 }
 
 function computedIndexes(connection: Connection): ComputedIndex[] {

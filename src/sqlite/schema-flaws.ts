@@ -16,18 +16,13 @@ interface FunctionCall {
   readonly values: readonly string[];
 }
 
-/** A quick test of a statement that changes the schema. */
-export function mayBringFlaw(sql: string): boolean {
-  return CALL.test(sql);
-}
-
 /** Each begins with what it is about, such as "table orders". */
 export function flawsOfSchema(db: Connection): string[] {
   const objects = db
     .rows<{ type: string; name: string; sql: string }>(
       "SELECT type, name, sql FROM sqlite_schema WHERE type <> 'view' AND sql IS NOT NULL",
     )
-    .filter(({ sql }) => mayBringFlaw(sql));
+    .filter(({ sql }) => CALL.test(sql));
   const stored = objects.flatMap(({ type, sql }) => (type === "trigger" ? [] : storedFunctionsOf(sql)));
   return objects.flatMap(({ type, name, sql }) =>
     callsIn(sql)

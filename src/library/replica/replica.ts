@@ -30,7 +30,7 @@ import { Joining } from "./engine/joining.js";
 import { Opening } from "./engine/opening.js";
 import type { EngineOptions } from "./engine/options.js";
 import { type Phase, wholeStatus } from "./engine/phase.js";
-import { Running } from "./engine/running.js";
+import { Running, type StateCheck } from "./engine/running.js";
 import { lackOfSpace } from "./health/growth.js";
 import { Ousted } from "./health/ousted-file.js";
 import { leave, transferLeadership } from "./leadership/handover.js";
@@ -502,6 +502,11 @@ export class Replica<C, R, Q, A> {
   /** Whether the states of the replicas differ, and no majority has the same (C1). */
   get areStatesDivided(): boolean {
     return this.#running?.areStatesDivided ?? false;
+  }
+
+  /** Follows what the digests say about the present state (C1). Null until the replica runs. */
+  checkState(): StateCheck | null {
+    return this.#running?.checkState() ?? null;
   }
 
   /** A leader tells a member at once what is chosen, because a caller there waits for it. */

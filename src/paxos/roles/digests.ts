@@ -140,6 +140,13 @@ export class Digests {
     return divided;
   }
 
+  /** Whether a majority has the same digest as `self`, after the slot `from` or a later one. */
+  confirms(self: ReplicaId, voters: readonly ReplicaId[], from: Slot): boolean {
+    return (this.voices.get(self) ?? NONE).some(
+      ({ slot }) => slot >= from && judgeSlot(self, voters, slot, (voter) => this.#at(voter, slot)) === SOUND,
+    );
+  }
+
   #at(replica: ReplicaId, slot: Slot): number | undefined {
     return voiceAt(this.voices.get(replica) ?? NONE, slot)?.digest;
   }

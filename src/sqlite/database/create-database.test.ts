@@ -325,6 +325,10 @@ test("a migration of Prisma gives the rows of its statements one by one, or is r
       "PRAGMA defer_foreign_keys=ON; INSERT INTO posts VALUES (9); PRAGMA defer_foreign_keys=OFF",
       /FOREIGN KEY/,
     ],
+    [
+      "PRAGMA defer_foreign_keys=ON; BEGIN; INSERT INTO posts VALUES (9); INSERT INTO users VALUES (9, ''); COMMIT",
+      null,
+    ],
     ["SAVEPOINT a; DELETE FROM users; ROLLBACK TO a; RELEASE a", /cannot roll back/],
   ] as const;
   for (const [i, [sql, refusal]] of migrations.entries()) {
@@ -352,4 +356,17 @@ test("Prisma's order, quotes and checksums are followed", async (t) => {
   }
   await database.close();
   assert.equal(faults.filter((text) => /was edited/.test(text)).length, 1);
+});
+
+test("a default that makes writes fail is reported after Prisma's last migration, and its table can be rebuilt", async (t) => {
+  const { database, client, faults } = (await clusterOf(t)).start(1);
+  const creating = (name: string) => `CREATE TABLE ${name} (at DEFAULT (datetime('now', 'localtime')))`;
+  await database.applyPrismaMigrations(
+    prismaFolder({ "1_add": `${creating("old")}; ${creating("visits")}`, "2_drop": "DROP TABLE old" }),
+  );
+  await client.script(
+    `BEGIN; ${creating("next")}; DROP TABLE visits; ALTER TABLE next RENAME TO visits; COMMIT`,
+  );
+  await database.close();
+  assert.deepEqual(faults.join().match(/\w+ would make writes fail/g), ["visits would make writes fail"]);
 });

@@ -39,8 +39,18 @@ export async function applyPrismaMigrations(
           `the migration ${name} was edited after it had run, which has no effect: undo that, and add a new one`,
         );
     }
+    if (applied.length > 0) await reportFlaws(sessions);
     return applied;
   });
+}
+
+/** They are not refused, because the migrations may have run elsewhere, and then cannot be edited. */
+async function reportFlaws({ access }: Sessions): Promise<void> {
+  const flaws = await access.use(null, (state) => {
+    state.endTrial();
+    return state.flaws;
+  });
+  for (const flaw of flaws) access.replica.report(`the ${flaw}`);
 }
 
 function pathOf(folder: unknown): string {
@@ -83,7 +93,7 @@ async function apply(
   try {
     const schema = (await rowsOf(sessions, SCHEMA)).map(([definition]) => String(definition));
     const { hasForeignKeys, calls } = scriptOf(text, schema, driver);
-    const session = new Session(sessions, { hasForeignKeys, rowid: 0n });
+    const session = new Session(sessions, { hasForeignKeys, rowid: 0n, acceptsFlaws: true });
     const { sql, values } = notingOf(label!, sessions.access.replica.wallNow());
     await runAll(session, [
       ...calls,

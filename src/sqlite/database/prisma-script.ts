@@ -43,14 +43,18 @@ export function callOf(sql: string, values: Call["values"] = []): Call {
   return { statement: statementOf(sql) as Runnable, values };
 }
 
-/** One pragma has no effect within a transaction of the migration, and the other has none outside. */
+/** One pragma has no effect within a transaction of the migration, and the other only within or right before one. */
 function withoutIdlePragmas(sql: string): string {
   let isInTransaction = false;
-  return replaceStatements(sql, statementsIn(sql), ({ words }) => {
+  const statements = statementsIn(sql);
+  return replaceStatements(sql, statements, (statement) => {
+    const { words } = statement;
     if (["BEGIN", "COMMIT", "END"].includes(words[0]!)) isInTransaction = words[0] === "BEGIN";
-    return words[0] === "PRAGMA" && words.includes(isInTransaction ? "FOREIGN_KEYS" : "DEFER_FOREIGN_KEYS")
-      ? ""
-      : null;
+    if (words[0] !== "PRAGMA") return null;
+    if (isInTransaction) return words.includes("FOREIGN_KEYS") ? "" : null;
+    const next = statements.slice(statements.indexOf(statement)).find((later) => later.words[0] !== "PRAGMA");
+    const isBeforeTransaction = ["BEGIN", "SAVEPOINT"].includes(next?.words[0] ?? "");
+    return words.includes("DEFER_FOREIGN_KEYS") && !isBeforeTransaction ? "" : null;
   });
 }
 

@@ -4,6 +4,7 @@ import { test } from "node:test";
 import { Topic } from "../../library/replica/calls/questions.js";
 import type { TestClient } from "./client-for-tests.js";
 import { DatabaseCluster, MOST_ANSWER_BYTES, olderDriver, TIMEOUTS } from "./cluster-for-tests.js";
+import type { DatabaseMachine } from "./machine/machine.js";
 import { Answer, encodeLockRequest, Wish } from "./sessions/lock-keeper.js";
 
 const SCHEMA = `
@@ -431,10 +432,9 @@ onCluster(
   async (one, two) => {
     const stream = await one.begin();
     await stream.execute("CREATE TABLE visits (day DEFAULT (date('now')), zone DEFAULT ('UTC'))");
-    await assert.rejects(
-      stream.execute("CREATE INDEX daily ON visits (date(day))"),
-      /give it CURRENT_TIMESTAMP/,
-    );
+    await stream.execute("CREATE INDEX daily ON visits (date(day))");
+    await assert.rejects(stream.execute("COMMIT"), /give it CURRENT_TIMESTAMP/);
+    await stream.execute("DROP INDEX daily");
     await stream.execute("COMMIT");
     assert.deepEqual(await two.rows("INSERT INTO visits DEFAULT VALUES RETURNING zone"), [["UTC"]]);
   },
@@ -444,3 +444,79 @@ onCluster("writers outlast a replica that dies during exclusive work", async (_o
   await Promise.allSettled([world.exclusively(1, async () => world.crash(1))]);
   await two.execute(adding("bob"));
 });
+
+onCluster("a stream that has missed the answer to its BEGIN does not go on in autocommit", async (one) => {
+  for (const sql of ["BEGIN", "SAVEPOINT a"]) {
+    const stream = one.stream();
+    await stream.execute(NAMES);
+    const { baton } = stream;
+    await stream.execute(sql);
+    stream.baton = baton;
+    await assert.rejects(stream.execute(adding("bob")), { code: "STREAM_EXPIRED" });
+  }
+});
+
+/** Changes a row of one replica as a flipped bit would: its digest stays the same. */
+async function damage(world: DatabaseCluster, id: number): Promise<void> {
+  await world.sleep(3000);
+  const { cluster } = world;
+  const fail = cluster.fail.bind(cluster);
+  // The simulated cluster takes the intended difference for a program that is not deterministic.
+  cluster.fail = (error) => {
+    if (!/apply may use only the state/.test(error.message)) fail(error);
+  };
+  const { file } = (world.replica(id).machine as DatabaseMachine).durable.state;
+  const { sum } = file.rows.state;
+  file.run("UPDATE users SET name = 'adc'");
+  file.rows.state.sum = sum;
+}
+
+onCluster(
+  "a damaged replica that has skipped a write neither reads nor writes without it",
+  async (one, two, world) => {
+    await damage(world, 2);
+    await one.execute(adding("adc"));
+    const [read, write] = await Promise.allSettled([two.rows(NAMES), two.execute(adding("bob"))]);
+    if (read.status === "fulfilled") assert.deepEqual(read.value.slice(0, 2), [["ada"], ["adc"]]);
+    await world.sleep(5000);
+    const names = write.status === "fulfilled" ? ["ada", "adc", "bob"] : ["ada", "adc"];
+    for (const client of [one, two]) assert.deepEqual((await client.rows(NAMES)).flat(), names);
+  },
+);
+
+onCluster("a write waits for the digest that outvotes a damaged replica", async (one, two, world) => {
+  world.crash(3);
+  await damage(world, 2);
+  await one.execute("UPDATE users SET name = upper(name)");
+  await world.sleep(2000);
+  assert.ok(world.replica(1).areStatesDivided);
+  await Promise.all([one.execute(adding("bob")), world.sleep(1000).then(() => world.cluster.start(3))]);
+  await world.sleep(5000);
+  assert.deepEqual(await two.rows(NAMES), [["ADA"], ["bob"]]);
+});
+
+onCluster(
+  "a replica that has skipped a write waits for a majority, or for the operator",
+  async (one, two, world) => {
+    world.crash(3);
+    await damage(world, 2);
+    await two.execute(adding("ada"));
+    await assert.rejects(one.rows(NAMES), /no majority agrees/);
+    await world.replica(1).keepState(1);
+    for (const client of [one, two]) assert.deepEqual(await client.rows(NAMES), [["ada"]]);
+  },
+);
+
+onCluster(
+  "a damaged replica stops no other while a member with another SQLite is down",
+  async (one, two, world) => {
+    await damage(world, 2);
+    world.crash(3);
+    await world.sleep(3000);
+    await assert.rejects(two.execute(adding("ada")), /on replica 1, unlike here/);
+    await world.replica(1).keepState(1);
+    await two.execute(adding("bob"));
+    assert.deepEqual(await one.rows(NAMES), [["ada"], ["bob"]]);
+  },
+  () => new DatabaseCluster(1, { 3: olderDriver }),
+);

@@ -84,6 +84,10 @@ export class CoreWatch implements Core {
   mayRefuse(replica: ReplicaId, now: number): boolean {
     return this.paxos.mayRefuse(replica, now);
   }
+  isConfirmed(slot: number): boolean {
+    return this.paxos.isConfirmed(slot);
+  }
+
   knowsToBeFull(replica: ReplicaId): boolean {
     return this.paxos.knowsToBeFull(replica);
   }

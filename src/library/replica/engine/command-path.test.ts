@@ -14,6 +14,7 @@ function fixture(step: Step, isProposing = true) {
   const trace: string[] = [];
   const tasks: (() => void)[] = [];
   const core: Core = {
+    isConfirmed: () => false,
     step: (event, _now, outbox) => step(event, outbox),
     endTurn: () => {},
     deadline: Number.POSITIVE_INFINITY,

@@ -26,6 +26,7 @@ import type { Timed } from "./due-timer.js";
 export interface Core {
   step(event: Event, now: number, outbox: Outbox): void;
   endTurn(now: number, outbox: Outbox): void;
+  isConfirmed(slot: Slot): boolean;
   readonly deadline: number;
   readonly leader: ReplicaId;
   readonly way: ReplicaId;

@@ -37,6 +37,9 @@ import type { TuningOptions } from "./options.js";
 import type { Phase, PhaseStatus } from "./phase.js";
 import { heldByAll, WitnessKeeper } from "./witness-keeper.js";
 
+/** Says if a majority has confirmed a state by now, or if a repair or the operator has ended the question. */
+export type StateCheck = () => "open" | "confirmed" | "resynced";
+
 const TAIL_SEGMENTS = 4;
 const NOTHING: readonly Event[] = [];
 
@@ -579,6 +582,15 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   get areStatesDivided(): boolean {
     return this.#divergence.isDivided;
+  }
+
+  checkState(): StateCheck {
+    const { chosenUpTo } = this.#joined.opened.executor;
+    const { resyncs } = this.#divergence;
+    return () => {
+      if (this.#divergence.resyncs !== resyncs) return "resynced";
+      return this.#core.isConfirmed(chosenUpTo) ? "confirmed" : "open";
+    };
   }
 
   announceChosen(to: number): void {

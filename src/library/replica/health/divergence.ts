@@ -100,6 +100,8 @@ export class Divergence {
   #isStopped = false;
   /** How often this replica was fenced since it started. */
   fences = 0;
+  /** How often its state was repaired, or kept by the operator. */
+  resyncs = 0;
 
   constructor(opened: FencedStorage, ports: DivergencePorts) {
     this.#opened = opened;
@@ -280,6 +282,7 @@ export class Divergence {
   }
 
   #unfence(news: Words): void {
+    this.resyncs += 1;
     this.#fence = null;
     this.#healing = null;
     this.#divided = null;

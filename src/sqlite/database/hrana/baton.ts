@@ -7,7 +7,7 @@ export interface IdleState {
   readonly hasInserted: boolean;
 }
 
-const WITH_STATE = /^[\da-f]+\.([01])\.([01])\.(-?\d{1,19})$/;
+const WITH_STATE = /^[\da-f]{1,64}\.([01])\.([01])\.(-?\d{1,19})$/;
 
 /** `state` is null in a transaction, which must not go on in autocommit if it is lost. */
 export function batonOf(id: string, state: IdleState | null): string {

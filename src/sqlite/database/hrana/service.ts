@@ -23,6 +23,7 @@ export interface HttpAnswer {
 
 /** A stream outlives its idle transaction by this much, so that its client is told what has happened. */
 const LINGER_MS = 30_000;
+const MOST_SPENT_BATONS = 10_000;
 const PIPELINES = ["/v2/pipeline", "/v3/pipeline"];
 const CURSOR = "/v3/cursor";
 /** Clients ask for these to learn the versions. */
@@ -38,6 +39,8 @@ export class HranaService {
   readonly #limits: ServiceLimits;
   /** By baton. Each answer has a new one, so the requests of a transaction cannot overtake or repeat each other. */
   readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: unknown }>();
+  /** Idle batons that have begun a transaction, oldest first. A client that sends one again has missed the answer. */
+  readonly #spent = new Set<string>();
   #running = 0;
   #isClosed = false;
 
@@ -101,6 +104,7 @@ export class HranaService {
         "STREAM_EXPIRED",
         "the stream has expired, or is one of another replica: its transaction was not committed",
       );
+    stream.onBegin = () => this.#spend(baton);
     const abandon = (): void => stream.abandon();
     if (gone?.aborted) abandon();
     gone?.addEventListener("abort", abandon);
@@ -119,8 +123,15 @@ export class HranaService {
     }
   }
 
+  #spend(baton: string | null): void {
+    if (baton === null || stateIn(baton) === null) return;
+    this.#spent.add(baton);
+    if (this.#spent.size > MOST_SPENT_BATONS) this.#spent.delete(this.#spent.values().next().value!);
+  }
+
   /** Undefined if the baton is that of a transaction. */
   #open(baton: string | null): Stream | undefined {
+    if (baton !== null && this.#spent.has(baton)) return undefined;
     const state = baton === null ? undefined : stateIn(baton);
     return state === null
       ? undefined

@@ -29,6 +29,8 @@ export class Stream {
   /** How many bytes of rows the answer to the current pipeline may still get. */
   #leftBytes = 0;
   #past: Past;
+  /** Called before a statement that may open a transaction. */
+  onBegin: () => void = () => {};
   isClosed = false;
 
   constructor(session: Session, hasInserted = false) {
@@ -151,6 +153,7 @@ export class Stream {
     const past = orError(() => pastAfter(this.#past, statement, this.#session.isAutocommit));
     if (past instanceof SqlError) return past;
     this.#past = past;
+    if (statement.kind === "begin" || statement.kind === "savepoint") this.onBegin();
     return this.#counted(await this.#session.execute(statement, stmt, this.#leftBytes), stmt);
   }
 

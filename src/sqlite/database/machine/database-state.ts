@@ -4,7 +4,7 @@
 import { assert } from "../../../base/assert.js";
 import { Random, type RandomHex } from "../../../base/random.js";
 import { StateCorrupt } from "../../../library/machine/machine.js";
-import { flawsOfSchema, mayBringFlaw } from "../../schema-flaws.js";
+import { flawsOfSchema } from "../../schema-flaws.js";
 import { type Held, StateFile, type StateFileOptions } from "../../state-file.js";
 import { errorOfDriver, foreignKeyFailed, refused, SqlError } from "../statements/sql-error.js";
 import type { Runnable } from "../statements/statement.js";
@@ -64,6 +64,8 @@ export class DatabaseState {
   #shadows: ReadonlySet<string> = new Set();
   /** What the current transaction has done. */
   #transaction = { hasSettings: false, schemaChangesBefore: 0, rowid: 0n };
+  /** Those of the schema before the transaction on trial changed it; null if it has not. */
+  #flawsBefore: readonly string[] | null = null;
   /** Whether the last step got as far as running. One that does not compile has no effect. */
   hasRun = false;
 
@@ -253,6 +255,7 @@ export class DatabaseState {
   /** Makes the connection forget earlier statements, which differ between replicas. */
   beginTransaction(rowid: bigint): void {
     this.#transaction = { hasSettings: false, schemaChangesBefore: this.#schemaChanges, rowid };
+    this.#flawsBefore = null;
     this.file.last.reset(rowid);
   }
 
@@ -309,10 +312,9 @@ export class DatabaseState {
     file.own(() => file.rows.unwatch());
     file.run("SAVEPOINT _synod_schema");
     try {
-      const flaws = isLogged || !mayBringFlaw(step.sql) ? null : flawsOfSchema(file.connection);
+      if (!isLogged) this.#flawsBefore ??= flawsOfSchema(file.connection);
       const result = this.#execute(step, Number.POSITIVE_INFINITY);
       checkSchema(file, step.sql);
-      if (flaws !== null) this.#refuseNewFlaw(flaws);
       return result;
     } catch (error) {
       file.run("ROLLBACK TO _synod_schema");
@@ -322,17 +324,23 @@ export class DatabaseState {
     }
   }
 
-  #refuseNewFlaw(before: readonly string[]): void {
-    const flaws = flawsOfSchema(this.file.connection);
+  /** Only the end of a transaction counts, because a table that is being rebuilt exists twice. */
+  #newFlaw(): SqlError | null {
+    const before = this.#flawsBefore;
+    if (before === null) return null;
+    const { flaws } = this;
     // One that is only renamed is not new.
-    if (flaws.length <= before.length) return;
-    this.hasRun = false;
-    throw refused(`the ${flaws.find((flaw) => !before.includes(flaw)) ?? flaws[0]}`);
+    if (flaws.length <= before.length) return null;
+    return refused(`the ${flaws.find((flaw) => !before.includes(flaw)) ?? flaws[0]}`);
   }
 
-  /** The error that SQLite's own commit would have. It changes `last_insert_rowid()`, so call it last. */
-  checkCommit(): SqlError | null {
-    return this.#checkCommit(this.#hasChangedSchema);
+  get flaws(): string[] {
+    return this.file.own(() => flawsOfSchema(this.file.connection));
+  }
+
+  /** Why the transaction cannot be committed. It changes `last_insert_rowid()`, so call it last. */
+  checkCommit(acceptsFlaws = false): SqlError | null {
+    return this.#checkCommit(this.#hasChangedSchema) ?? (acceptsFlaws ? null : this.#newFlaw());
   }
 
   #checkCommit(mayHaveDroppedKey: boolean): SqlError | null {

@@ -18,6 +18,8 @@ const NOTHING = new Uint8Array(0);
 /** The result of a command says whether its entry has been applied. */
 export interface DatabaseMachine extends StateMachine<Uint8Array, boolean, never, never> {
   readonly durable: DurableDatabase<DatabaseState>;
+  /** How many entries it has skipped because they have differed from their trial. */
+  differences(): number;
 }
 
 export function databaseMachine(
@@ -26,6 +28,7 @@ export function databaseMachine(
 ): DatabaseMachine {
   // A function or an extension would be a part of the program that all replicas must agree on.
   const sqlite: Sqlite = { driver, extensions: [], functions: new Map() };
+  let differences = 0;
   const execute = (entry: Uint8Array): boolean => {
     const outcome = durable.state.apply(decodeEntry(entry));
     if (typeof outcome === "boolean") return outcome;
@@ -40,6 +43,7 @@ export function databaseMachine(
     report(
       `a transaction is skipped, because it ${outcome} here, unlike on the replica that has tried it: one of the two has a damaged database, and will copy the majority's`,
     );
+    differences += 1;
     return false;
   };
   const durable: DurableDatabase<DatabaseState> = new DurableDatabase({
@@ -69,6 +73,7 @@ export function databaseMachine(
     restore: (chunks) => durable.restore(chunks),
     digest: () => durable.state.digest(),
     durable,
+    differences: () => differences,
     engine: durable.state.file.connection.engine,
   };
 }

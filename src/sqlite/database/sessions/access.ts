@@ -8,6 +8,7 @@ import { WitnessMachine } from "../../../library/replica/state/witness-machine.j
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Step } from "../machine/entry.js";
 import type { DatabaseMachine } from "../machine/machine.js";
+import { Doubt } from "./doubt.js";
 
 export type DatabaseReplica = Replica<Uint8Array, boolean, never, never>;
 
@@ -20,6 +21,7 @@ const LONGEST_TURN_MS = 2;
 
 export class Access {
   readonly replica: DatabaseReplica;
+  readonly doubt: Doubt;
   #protectedUntil = 0;
   #yieldedAt = 0;
   /** All who wait share it, so that they get the connection in one go. */
@@ -27,6 +29,7 @@ export class Access {
 
   constructor(replica: DatabaseReplica) {
     this.replica = replica;
+    this.doubt = new Doubt(replica);
   }
 
   /** Resolves when this replica has every transaction that was committed before the call. */
@@ -59,6 +62,7 @@ export class Access {
       const present = replica.withState(() => this.#state.trialOwner);
       if (present !== null && present !== owner) await this.#protectionEnded();
     }
+    while (this.doubt.isOpen) await this.doubt.untilOver();
     return replica.withState(() => work(this.#state));
   }
 

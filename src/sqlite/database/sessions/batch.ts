@@ -35,7 +35,7 @@ export function tryBatch(
   state.attempt(() => {
     state.beginTransaction(batch.rowid);
     outcomes = runCalls(access, state, batch, steps);
-    const error = hasFailed() ? null : state.checkCommit();
+    const error = hasFailed() ? null : state.checkCommit(batch.acceptsFlaws);
     if (error !== null) outcomes.push(error);
     return !hasFailed();
   });

@@ -19,6 +19,8 @@ export interface Settings {
   readonly hasForeignKeys: boolean;
   /** Its `last_insert_rowid()`. */
   readonly rowid: bigint;
+  /** Its batches may leave a schema that makes writes fail, because a later one may correct that. */
+  readonly acceptsFlaws?: boolean;
 }
 
 /** Whoever waits for a write. */

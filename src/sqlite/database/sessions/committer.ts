@@ -6,6 +6,7 @@ import type { TrialEffect } from "../machine/database-state.js";
 import { type Entry, encodeEntry } from "../machine/entry.js";
 import { busy, type SqlError } from "../statements/sql-error.js";
 import type { Access } from "./access.js";
+import { NO_MAJORITY } from "./doubt.js";
 import { membersWithOtherSqlite, tryOnOtherVersions } from "./mixed-versions.js";
 import { checkRoom } from "./room.js";
 import { WriteLock } from "./write-lock.js";
@@ -49,6 +50,7 @@ export class Committer {
   }
 
   timedOut(): SqlError {
+    if (this.#access.replica.areStatesDivided) return busy(NO_MAJORITY);
     const reason = this.#access.replica.explain() || ": other transactions have kept the write lock";
     return busy(`the database is locked, and nothing was written within ${this.#timeoutMs} ms${reason}`);
   }
@@ -90,23 +92,25 @@ export class Committer {
     return result;
   }
 
-  /** Resolves with false if the entry was skipped. Its trial has taken `costMs`. */
+  /** Resolves with false if the entry must be tried again. Its trial has taken `costMs`. */
   async propose(entry: Entry, { digest, roomBytes }: TrialEffect, costMs: number): Promise<boolean> {
     const exclusion = this.#exclusion;
     if (exclusion !== null && entry.base !== exclusion.expected) throw overtaken();
     // The others may skip what this replica applies, and their state may be the one that is kept.
-    if (this.#access.replica.areStatesDivided)
-      throw busy(
-        "the replicas have different rows, and no majority agrees: start those that are down, or call keepState",
-      );
+    if (this.#access.replica.areStatesDivided) {
+      if (await this.#access.doubt.untilMajority(this.deadline())) return false;
+      throw busy(NO_MAJORITY);
+    }
     if (roomBytes > 0) await checkRoom(this.#access.replica, roomBytes);
     const bytes = encodeEntry(entry);
     if (membersWithOtherSqlite(this.#access).length > 0)
       await tryOnOtherVersions(this.#access, bytes, digest);
-    const isApplied = await this.#refreshing(this.#access.replica.propose(bytes)).catch((error: unknown) => {
+    const noteUnknown = (error: unknown): never => {
       if (exclusion !== null && error instanceof OutcomeUnknown) exclusion.mayHaveWritten = true;
       throw error;
-    });
+    };
+    const isApplied = await this.#refreshing(this.#access.replica.propose(bytes)).catch(noteUnknown);
+    if (this.#access.doubt.isOpen) await this.#access.doubt.untilConfirmed().catch(noteUnknown);
     // The lock may have expired during a long trial, and would do so again.
     this.lock.expect(isApplied ? 0 : costMs);
     if (exclusion !== null && isApplied) {

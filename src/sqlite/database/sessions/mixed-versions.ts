@@ -47,6 +47,29 @@ export async function tryOnOtherVersions(access: Access, entry: Uint8Array, dige
       `this transaction ${what} on replica ${id}, which has ${engine ?? "another SQLite"}: first run the same Node.js or driver on all replicas`,
     );
   }
+  if (tried.size === 0 && membersWithOtherSqlite(access).some(({ engine }) => engine !== undefined))
+    await tryOnSameVersion(access, entry, connected);
+}
+
+/** While versions are mixed, replicas stop at an entry that fails, so it must not rest on a damaged row here. */
+async function tryOnSameVersion(
+  access: Access,
+  entry: Uint8Array,
+  connected: readonly number[],
+): Promise<void> {
+  const { replica } = access;
+  let failure: string | null = null;
+  for (const { id, engine, isWitness } of replica.roster?.members ?? []) {
+    if (id === replica.options.id || engine !== replica.engine || isWitness || !connected.includes(id))
+      continue;
+    const verdict = await verdictOf(access, id, entry);
+    if (typeof verdict === "number") return;
+    if (verdict !== null) failure = `${verdict} on replica ${id}`;
+  }
+  if (failure !== null)
+    throw refused(
+      `this transaction ${failure}, unlike here, so one of the two has a damaged database: compare their rows, and call keepState`,
+    );
 }
 
 async function verdictOf({ replica }: Access, member: number, entry: Uint8Array): Promise<Verdict> {

@@ -219,7 +219,7 @@ export class Writers {
   /** For a group in which every batch has failed, which only says something about the state. */
   async #isLatest(base: number): Promise<boolean> {
     await this.#access.catchUp();
-    return this.#access.commits === base;
+    return this.#access.commits === base && !this.#access.doubt.isOpen;
   }
 
   #putBack(group: readonly WaitingBatch[]): void {
