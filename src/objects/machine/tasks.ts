@@ -73,7 +73,7 @@ export type RemoteTask =
   | { readonly kind: "forgetRefusal"; readonly call: Omit<Call, "argument"> }
   /** The leader that has begun this effect has survived it. */
   | { readonly kind: "effectSurvived"; readonly id: string }
-  /** Takes `onRefused` from some messages in an inbox that a type has sent. Its result says whether it has found any. */
+  /** Takes `onRefused` from some messages in an inbox that a type has sent. Returns whether it found any. */
   | { readonly kind: "orphan"; readonly type: string; readonly inbox: string };
 
 /** An object's alarms, or its inbox. */
