@@ -15,6 +15,8 @@ import { findCopy, folderOf, KEPT } from "./copy-folders.js";
 
 const FIRST_RESTART_MS = 500;
 const LONGEST_RESTART_MS = 30_000;
+/** After an ordinary move, the reports of the other copies arrive within this time of the first. */
+const CONFIRMATION_MS = 2000;
 
 export class CopyKeeper {
   copy: Copy | null = null;
@@ -166,7 +168,13 @@ export class CopyKeeper {
       () => this.#isClosing || !replica.isOpen || this.#isRemoved(id) || this.#hasWrongFolder(copy),
     );
     const isWrong = this.#hasWrongFolder(copy);
-    const mayDelete = this.#hasSurelyNoVote(id, copy);
+    const isOut = isWrong || this.#isRemoved(id) || replica.failure instanceof MemberRemoved;
+    const isConfirmed = (): boolean => this.#hasSurelyNoVote(id, copy);
+    if (isOut && !isConfirmed()) {
+      const at = replica.clock.now() + CONFIRMATION_MS;
+      await this.#waiters.until(() => this.#isClosing || isConfirmed(), { at });
+    }
+    const mayDelete = isConfirmed();
     await copy.group.runner
       .closeWith(() => replica.close())
       .finally(() => {
