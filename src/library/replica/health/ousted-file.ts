@@ -53,6 +53,7 @@ function forked(slot: number): Sentence {
     say`a majority of the cluster has another history than this ${REPLICA} (they differ by slot ${slot}), as happens after going back to copies of disks, so it has stopped serving. `,
     say`Its data may have writes that the cluster lacks, and is kept. With discovery, it sets that aside and joins again at its next start, `,
     say`unless it has shards, or a storage or durable machine of your own: then move all its data away yourself, including the machine's state. `,
+    say`With shards, do so only if all of them serve without it; otherwise restore a backup. `,
     say`Without discovery, ${advice("replaceOusted")}`,
   ]);
 }

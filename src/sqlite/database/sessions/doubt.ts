@@ -10,7 +10,8 @@ import type { DatabaseMachine } from "../machine/machine.js";
 /** The arrival of a digest wakes nobody. */
 const LOOK_MS = 10;
 export const NO_MAJORITY =
-  "no majority agrees with the rows of this replica: start those that are down, or call keepState";
+  "no majority agrees with the rows of this replica: start those that are down, or call keepState " +
+  "after comparing the files, since this one may be the healthy one";
 
 export class Doubt {
   readonly #replica: Replica<Uint8Array, boolean, never, never>;
