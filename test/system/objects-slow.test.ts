@@ -62,7 +62,9 @@ describe("a command that blocks", { concurrency: true }, () => {
     test(`for ever stops one node, however often it is called, with ${form}`, async () => {
       const { members, one, other, serves } = await threeNodes(form);
       for (const id of [one, other]) {
-        assert.match(String(await members.ask(id, "work", FOR_EVER)), /^(OUTCOME_UNKNOWN|TOOK_TOO_LONG)$/);
+        // Once it has hit the limit, it gets only the short one.
+        const codes = /^(OUTCOME_UNKNOWN|TOOK_TOO_LONG|OVERLOADED)$/;
+        assert.match(String(await members.ask(id, "work", FOR_EVER)), codes);
         await serves(one);
         await serves(other);
       }

@@ -66,6 +66,8 @@ export interface Attempts {
   readonly count: number;
   /** Names the alarm or message for which the last of them has logged a reservation, if it has. */
   readonly reservedFor: string | null;
+  /** Other work was lost with its first attempt, and no reservation for it has been lost since. */
+  readonly hadCompany?: boolean;
 }
 
 /** A note on a result that does not expire yet, because its `once` has the id of an effect. Due at its next review. */

@@ -12,8 +12,8 @@ const STORY_MS = 5000;
 const AWAY_MS = 3000;
 /** Long enough for every node to have saved its state. */
 const SAVED_MS = 4000;
-/** One leader without a suspicion, one with the work among others, and one with that work alone. */
-const MOST_CRASHES = 3;
+/** One leader without a suspicion, one with the work among others, and two with that work alone. */
+const MOST_CRASHES = 4;
 const MOST_CRASHES_BY_EFFECT = 5;
 
 function withFaults({ cluster }: Bank, work: Promise<unknown>): Promise<unknown> {

@@ -1,6 +1,6 @@
 // Finds work that kills its leader, which no time limit prevents. A dead leader cannot say why it has
 // died, so it notes in the log what it is about to run, and deletes the note afterwards.
-// Rule: work is set aside only if a leader has died with it, and then another while it ran nothing else (O12).
+// Rule: work is set aside only if two leaders have died with no other suspect, the last under a reservation (O12).
 import {
   ATTEMPTS_PREFIX,
   type Attempts,
@@ -59,18 +59,22 @@ function nextWorkOf(draft: Draft, { kind, object }: WorkSource): NextWork | null
 
 export function beginAttempt(run: Run, source: WorkSource): Verdict {
   const { draft, time } = run;
-  const { count = 0, reservedFor = null } = noteOf<Attempts>(draft, noteIdOf(source)) ?? {};
+  const { count = 0, reservedFor = null, hadCompany } = noteOf<Attempts>(draft, noteIdOf(source)) ?? {};
   const next = count >= 2 ? nextWorkOf(draft, source) : null;
-  if (next !== null && next.name === reservedFor) {
+  const hasDiedAlone = next !== null && next.name === reservedFor;
+  if (hasDiedAlone && !hadCompany) {
     endAttempt(run, source);
     return next.setAside(run);
   }
+  // Many suspects take their turns for so long that any other crash would hit one of them.
+  const isOneOfMany =
+    count === 1 ? draft.store.database.notes.countIds(ATTEMPTS_PREFIX) > 1 : hadCompany && !hasDiedAlone;
   // It expires, because its work may be canceled before another leader gets to it.
   draft.put(
     "notes",
     noteIdOf(source),
     time + LONGEST_RETRY_MS,
-    recordOf({ count: count + 1, reservedFor: null }),
+    recordOf({ count: count + 1, reservedFor: null, ...(isOneOfMany && { hadCompany: true }) }),
   );
   return count === 0 ? "together" : "alone";
 }
