@@ -2,8 +2,11 @@
 // in its packs and free pages, so the rows are copied out of that.
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
+import { messageOf } from "../../../base/thrown.js";
+import { StateCorrupt } from "../../../library/machine/machine.js";
 import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { withBackup } from "../../../library/node/embedded-storage.js";
+import { localErrorOf } from "../../../sqlite/driver.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import type { NodeSnapshot } from "../../node/node-snapshot.js";
 import { BackupFiles, type BackupFilesOptions } from "./backup-files.js";
@@ -40,9 +43,22 @@ export class OneShardBackups {
     return this.#files.make(async (rows, folder) => {
       const path = join(folder, "whole");
       await writeFile(path, whole.pieces);
-      await withBackup(path, (backup) => rows.add(backup.state()));
+      await withBackup(path, (backup) => rows.add(backup.state())).catch((error: unknown) => {
+        throw this.#explained(error);
+      });
       await rm(path);
     });
+  }
+
+  /** Damage shows in a temporary copy, but it is the node's own database that has it. */
+  #explained(error: unknown): unknown {
+    const cause = error instanceof StateCorrupt ? error.cause : error;
+    if (localErrorOf(cause) !== "damaged") return error;
+    return new Error(
+      `the database in ${this.#dataDir} is damaged (${messageOf(cause)}), so the earlier backups stay: stop this node, and move ` +
+        'its folder "objects" away, which the next start copies from the rest of the cluster. If there is none, restore a backup',
+      { cause },
+    );
   }
 
   close(): Promise<void> {
