@@ -36,11 +36,13 @@ await assert.rejects(three.user.create({ data: halfway }), { code: "P2002" });
 assert.deepEqual([await one.user.count(), await one.post.count()], [2, 3]);
 
 const where = { id: 1 };
+// By default, Prisma waits only two seconds for its turn, which a busy machine may exceed.
+const patience = { maxWait: 60_000, timeout: 60_000 };
 const increment = (client) =>
   client.$transaction(async (tx) => {
     const { credit } = await tx.user.findUnique({ where });
     await tx.user.update({ where, data: { credit: credit + 1n } });
-  });
+  }, patience);
 await Promise.all(Array.from({ length: 30 }, (_, i) => increment(clients[i % 3])));
 assert.equal((await three.user.findUnique({ where })).credit, 30n);
 
