@@ -1,5 +1,6 @@
 // Where backups are kept: in a directory, or under a prefix in an object store.
 import { createHash } from "node:crypto";
+import type { PlatformSignal } from "../../../base/cancel.js";
 import type { CredentialsProvider } from "../s3/credentials-option.js";
 import { chunksOf } from "./local-files.js";
 import type { NamedBackup } from "./names.js";
@@ -41,7 +42,7 @@ export interface Destination {
 
 export interface Access {
   /** Ends whatever could take long. */
-  readonly signal?: AbortSignal | undefined;
+  readonly signal?: PlatformSignal | undefined;
   readonly warn: (text: string) => void;
   readonly credentials?: CredentialsProvider | undefined;
 }

@@ -2,6 +2,7 @@
 // the data directory until it is read.
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
+import type { PlatformSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { messageOf } from "../../../base/thrown.js";
 import { chunksOf } from "../../../library/node/backup/local-files.js";
@@ -43,7 +44,7 @@ export class BackupFiles {
   readonly #waiters: Waiters;
   readonly #closing = new AbortController();
   /** Aborted when the node closes. */
-  readonly signal: AbortSignal = this.#closing.signal;
+  readonly signal: PlatformSignal = this.#closing.signal;
   /** What has files to delete. None of it rejects. */
   readonly #work = new Set<Promise<unknown>>();
 

@@ -1,6 +1,7 @@
 // Copies the rows of any number of databases of objects into any number of new ones, a few at a time.
 import { rm, writeFile } from "node:fs/promises";
 import { assert } from "../../../base/assert.js";
+import type { PlatformSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
@@ -46,7 +47,7 @@ const OWNERS = {
 export interface Tools {
   readonly driver: SqliteDriver;
   readonly clock: Clock;
-  readonly signal?: AbortSignal;
+  readonly signal?: PlatformSignal;
 }
 
 export class Regrouping {
