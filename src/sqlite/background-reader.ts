@@ -1,4 +1,4 @@
-// Runs long queries on a file that nobody else has open. A thread does that, so the replica goes on serving.
+// Runs long queries in a worker thread, so that the replica keeps serving. Nobody else may have the file open.
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import { setImmediate as nextTurn } from "node:timers/promises";

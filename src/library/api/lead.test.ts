@@ -154,7 +154,7 @@ test("after it was stopped, the work does not run any more", async () => {
   await c.closeAll();
 });
 
-test("a ballot that takes too long to begin is tried again, and is no fault of the work", async (t) => {
+test("a timeout while a ballot begins is retried, and is not reported as a failure of the work", async (t) => {
   const c = await started(1);
   const timeOut = () => Promise.reject(new OutcomeUnknown("no outcome in time"));
   t.mock.method(c.replica(1), "proposeEncoded", timeOut, { times: 1 });

@@ -74,7 +74,7 @@ export class ObjectRecording extends Recording {
     return new Scratch(() => this.#onLateChange(null)).viewOfCopy(value);
   }
 
-  /** A new one, in place of one that was stopped in the middle of noting a change. */
+  /** Returns a replacement for a recording that was interrupted while it recorded a change. */
   renewed(): ObjectRecording {
     this.owner = null;
     return new ObjectRecording(this.#onLateChange);

@@ -23,7 +23,7 @@ const CACHE_KIB = 16 << 10;
 const ROW_BYTES = 256;
 /** A commit deletes this many expired results more than it adds. */
 const SWEPT = 500;
-/** The file keeps this many free pages, and this share of all, for the next commits. */
+/** The free space that is kept for later commits, as a number of pages and as a fraction of the file. */
 const SPARE_PAGES = 1024;
 const SPARE_SHARE = 0.25;
 /** How many pages one step gives back to the disk. Each may have to be moved through the write-ahead log. */
