@@ -57,6 +57,8 @@ export const SINCE = {
   guardedMigrations: 8,
   /** `synod/drizzle` reads a default that is written like a name as text, as SQLite does. */
   namesAsDefaults: 8,
+  /** `synod/sqlite` undoes a statement with which SQLite has corrupted an index. */
+  guardedIndexes: 8,
   /** Replicas keep a summary of the chosen values, and compare it (G12). */
   histories: 8,
   /** Objects: migrations in force before all nodes have them, dead letters, and work that is set aside (O10 to O13). */

@@ -123,3 +123,41 @@ test("the check of a backup compares a plain index beside a computed one, which 
   assert.equal(await findingAfter("hopper", "hoppes"), null);
   assert.match(String(await findingAfter("grace", "gracd")), /index names/);
 });
+
+const TREE = `CREATE TABLE tree (id INTEGER PRIMARY KEY, parent REFERENCES tree ON DELETE SET NULL, name UNIQUE);
+  CREATE INDEX children ON tree (parent); INSERT INTO tree VALUES (1, NULL, 'a'), (2, 1, 'b'), (3, NULL, 'c')`;
+const REPLACE_PARENT = "UPDATE OR REPLACE tree SET name = 'a' WHERE id = 2";
+
+for (const [way, schema, sql] of [
+  ["the statement", TREE, REPLACE_PARENT],
+  [
+    "a constraint",
+    TREE.replace("UNIQUE", "UNIQUE ON CONFLICT REPLACE"),
+    REPLACE_PARENT.replace("OR REPLACE", ""),
+  ],
+  [
+    "a trigger",
+    `${TREE}; CREATE TABLE moves (n); CREATE TRIGGER move AFTER INSERT ON moves BEGIN ${REPLACE_PARENT}; END`,
+    "INSERT INTO moves VALUES (1)",
+  ],
+  [
+    "a cascade through another table",
+    `CREATE TABLE links (id INTEGER PRIMARY KEY, owner REFERENCES tree ON DELETE CASCADE);
+    ${TREE.replace("REFERENCES tree", "REFERENCES links").replace("INSERT", "INSERT INTO links (id) VALUES (1); INSERT")};
+    UPDATE links SET owner = 1`,
+    REPLACE_PARENT,
+  ],
+] as const) {
+  test(`a row that replaces its own parent corrupts no index: ${way}`, async () => {
+    const machine = await opened(anySql([schema]), scratchFolder());
+    assert.throws(() => execute(machine, { exec: sql }), /a row of tree replace its own parent/);
+    execute(machine, { exec: "UPDATE OR REPLACE tree SET name = 'c' WHERE id = 2" });
+    assert.deepEqual(column(machine.query({ all: "SELECT name FROM tree ORDER BY id" })), ["a", "c"]);
+    assert.deepEqual(column(machine.query({ all: "SELECT * FROM pragma_integrity_check" })), ["ok"]);
+    await machine.durable.close();
+  });
+}
+
+test("a migration that would corrupt an index fails", () => {
+  assert.throws(() => anySql([`${TREE}; ${REPLACE_PARENT}`]), /replace its own parent/);
+});

@@ -121,7 +121,10 @@ function checksOf(driver: SqliteDriver, path: string): { checks: string[][]; com
   }
 }
 
-/** Of the first check that can run. Findings about `computed` indexes prove nothing, but may crowd out others. */
+/**
+ * Runs the checks in turn until one gives a verdict. A check gives none if it cannot run, or if all its findings are
+ * about `computed` indexes: these prove no damage, and SQLite may have stopped before it found any.
+ */
 async function verdictOf(
   reader: BackgroundReader,
   [check, ...simpler]: readonly string[],
@@ -151,7 +154,7 @@ function computedIndexes(connection: Connection): ComputedIndex[] {
     .filter(({ functions }) => functions.length > 0);
 }
 
-function findingsIn(connection: Connection, table: string): string[] {
+export function findingsIn(connection: Connection, table: string): string[] {
   // A CHECK may call a changed function too, and has no effect on the file.
   connection.exec("PRAGMA ignore_check_constraints = ON");
   try {

@@ -61,7 +61,7 @@ export interface SqlRunner {
 
 const runners = new WeakMap<SqlDatabase, () => SqlRunner>();
 
-/** As in `SqlRunner`, for what Synod builds on a database. */
+/** The protocol version whose rules `db` follows now. Adapters such as that for Drizzle must follow them too. */
 export function rulesIn(db: SqlDatabase): number {
   return runners.get(db)!().rules;
 }

@@ -373,6 +373,7 @@ export class SqlState implements SqlRunner {
       throw new Error(`${left} is temporary, so a restart would lose it: drop it in the same migration`);
     this.file.own(() => this.#learnSchema());
     this.file.time.checkStored();
+    if (this.#rules >= SINCE.guardedIndexes) this.file.checkIndexesAfter(sql);
   }
 
   /** Runs a query. */
@@ -413,7 +414,10 @@ export class SqlState implements SqlRunner {
     // 0.3.0 has refused these.
     if (isAsBefore && this.#caller === COMMAND && /^[ \t\r\n]*\ufeff/.test(sql))
       throw new Error("the SQL begins with a byte-order mark: remove it");
-    const run = (): unknown => this.file.refusing(() => this.#statement(statement, method, parameters, form));
+    const unguarded = (): unknown =>
+      this.file.refusing(() => this.#statement(statement, method, parameters, form));
+    const isGuarded = caller === COMMAND && this.#rules >= SINCE.guardedIndexes;
+    const run = isGuarded ? () => this.file.guardingIndexes(sql, unguarded) : unguarded;
     if (!this.#isInGroup) return run();
     this.file.last.before(statement, method === "run");
     if (caller === COMMAND) this.#willWrite(run, parameters);

@@ -10,6 +10,7 @@ import { ForeignKeys } from "./foreign-keys.js";
 import { createHeldTable, HELD_TABLES, type MachineName, machineOf } from "./held-table.js";
 import { diagnose } from "./integrity.js";
 import { LastStatement } from "./last-statement.js";
+import { ReplacedParent, ReplacedParents } from "./replaced-parents.js";
 import { type DigestState, NO_ROWS, RowDigest } from "./row-digest.js";
 import { TimeAndChance } from "./time-and-chance.js";
 
@@ -50,6 +51,7 @@ export class StateFile {
   readonly time: TimeAndChance;
   readonly rows: RowDigest;
   readonly keys: ForeignKeys;
+  readonly #parents: ReplacedParents;
   readonly last: LastStatement;
   /** There was one since the last `commit`, so a rollback does not lead back to `held`. */
   #hasEarlyCommit = false;
@@ -70,6 +72,7 @@ export class StateFile {
       this.connection.exec("PRAGMA foreign_keys = ON");
       this.last = new LastStatement((sql) => this.run(sql));
       this.keys = new ForeignKeys(this.connection);
+      this.#parents = new ReplacedParents(this.connection);
       this.connection.checkpoint();
     } catch (error) {
       this.connection.close();
@@ -133,6 +136,31 @@ export class StateFile {
     this.rows.watch(withVirtual);
     this.time.learnSchema();
     this.keys.learnSchema();
+    this.#parents.learnSchema();
+  }
+
+  /** `write` runs `sql`. If that has corrupted an index, it is undone, and this throws `ReplacedParent`. */
+  guardingIndexes<T>(sql: string, write: () => T): T {
+    const tables = this.#parents.endangeredBy(sql);
+    if (tables.length === 0) return write();
+    const { sum } = this.rows.state;
+    this.run("SAVEPOINT _synod_guard");
+    try {
+      const result = write();
+      const damaged = this.own(() => this.#parents.damagedAmong(tables));
+      if (damaged === undefined) return result;
+      this.run("ROLLBACK TO _synod_guard");
+      this.rows.state.sum = sum;
+      throw new ReplacedParent(damaged);
+    } finally {
+      this.run("RELEASE _synod_guard");
+    }
+  }
+
+  /** The same check for a migration, whose tables are known only once it has run. The caller undoes it. */
+  checkIndexesAfter(sql: string): void {
+    const damaged = this.own(() => this.#parents.damagedAmong(this.#parents.endangeredBy(sql)));
+    if (damaged !== undefined) throw new ReplacedParent(damaged);
   }
 
   /** A table, view or index that a restart would lose; undefined if there is none. */

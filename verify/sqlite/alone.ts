@@ -1,5 +1,6 @@
 // SQLite alone, used as its manual says: each command is a transaction of its own.
 import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
+import { ReplacedParent } from "../../src/sqlite/replaced-parents.js";
 import { type Executor, runSteps, type Statement, type Step } from "./steps.js";
 
 export class Alone implements Executor {
@@ -15,13 +16,26 @@ export class Alone implements Executor {
     this.#db.exec("SAVEPOINT statement");
     try {
       const result = this.#execute(statement);
+      if (/UPDATE/.test(statement.literal)) this.#checkIndexes();
       this.#db.exec("RELEASE statement");
       return result;
     } catch (error) {
       // If a row violates two keys, SQLite may go on counting the deferred one although the row was refused.
-      if (/FOREIGN KEY/.test(String(error))) this.#db.exec("ROLLBACK TO statement");
+      if (/FOREIGN KEY/.test(String(error)) || error instanceof ReplacedParent)
+        this.#db.exec("ROLLBACK TO statement");
       if (!/is full/.test(String(error))) this.#db.exec("RELEASE statement");
       throw error;
+    }
+  }
+
+  /** Here Synod differs from SQLite, which would keep the damage. */
+  #checkIndexes(): void {
+    const tables = this.#db
+      .prepare("SELECT name FROM sqlite_schema WHERE type = 'table' AND name GLOB 't?'")
+      .all();
+    for (const { name } of tables as { name: string }[]) {
+      const findings = JSON.stringify(this.#db.prepare(`PRAGMA integrity_check(${name})`).all());
+      if (findings.includes(" index ")) throw new ReplacedParent(name);
     }
   }
 

@@ -44,11 +44,7 @@ export class Schema {
       if (dice.chance(0.35)) return "";
       const actions = ACTIONS.filter((action) => action !== "SET NULL" || !this.replaces);
       const deferred = dice.chance(0.3) ? "DEFERRABLE INITIALLY DEFERRED" : "";
-      const parent = dice.pick(names);
-      const onDelete = dice.pick(actions);
-      // SQLite alone corrupts an index if an UPDATE replaces its row's own parent, and this action changes that row.
-      const breaksSqlite = this.replaces && parent === name && onDelete === "SET DEFAULT";
-      return `REFERENCES ${parent} (id) ON DELETE ${breaksSqlite ? "NO ACTION" : onDelete} ON UPDATE ${dice.pick(actions)} ${deferred}`;
+      return `REFERENCES ${dice.pick(names)} (id) ON DELETE ${dice.pick(actions)} ON UPDATE ${dice.pick(actions)} ${deferred}`;
     };
     const key = dice.pick(KEYS);
     const columns = [

@@ -370,3 +370,18 @@ test("a default that makes writes fail is reported after Prisma's last migration
   await database.close();
   assert.deepEqual(faults.join().match(/\w+ would make writes fail/g), ["visits would make writes fail"]);
 });
+
+test("an update with which SQLite would corrupt an index is refused, and so is its commit", async (t) => {
+  const { client } = (await clusterOf(t)).start(1);
+  await client.script(`CREATE TABLE tree (id INTEGER PRIMARY KEY, parent REFERENCES tree ON DELETE SET NULL, name UNIQUE);
+    CREATE INDEX children ON tree (parent); INSERT INTO tree VALUES (1, NULL, 'a'), (2, 1, 'b')`);
+  const update = "UPDATE OR REPLACE tree SET name = 'a' WHERE id = 2";
+  await assert.rejects(client.execute(update), /replace its own parent/);
+  const stream = client.stream();
+  await stream.execute("BEGIN");
+  await assert.rejects(stream.execute(update), /replace its own parent/);
+  await assert.rejects(stream.execute("COMMIT"), /replace its own parent/);
+  await stream.execute("ROLLBACK");
+  await client.execute("DELETE FROM tree WHERE id = 2");
+  assert.deepEqual(await client.rows("SELECT name FROM tree"), [["a"]]);
+});

@@ -4,6 +4,7 @@
 import { assert } from "../../../base/assert.js";
 import { Random, type RandomHex } from "../../../base/random.js";
 import { StateCorrupt } from "../../../library/machine/machine.js";
+import { ReplacedParent } from "../../replaced-parents.js";
 import { flawsOfSchema } from "../../schema-flaws.js";
 import { type Held, StateFile, type StateFileOptions } from "../../state-file.js";
 import { errorOfDriver, foreignKeyFailed, refused, SqlError } from "../statements/sql-error.js";
@@ -66,6 +67,8 @@ export class DatabaseState {
   #transaction = { hasSettings: false, schemaChangesBefore: 0, rowid: 0n };
   /** Those of the schema before the transaction on trial changed it; null if it has not. */
   #flawsBefore: readonly string[] | null = null;
+  /** Why the transaction on trial cannot be committed: it has a statement that a replay would not undo. */
+  #refusal: SqlError | null = null;
   /** Whether the last step got as far as running. One that does not compile has no effect. */
   hasRun = false;
 
@@ -256,6 +259,7 @@ export class DatabaseState {
   beginTransaction(rowid: bigint): void {
     this.#transaction = { hasSettings: false, schemaChangesBefore: this.#schemaChanges, rowid };
     this.#flawsBefore = null;
+    this.#refusal = null;
     this.file.last.reset(rowid);
   }
 
@@ -273,7 +277,7 @@ export class DatabaseState {
     file.time.begin({ now, isReplicated: kind !== "read", generator });
     try {
       const result = file.refusing(() =>
-        kind === "schema" ? this.#changeSchema(step, isLogged) : this.#execute(step, mostBytes),
+        kind === "schema" ? this.#changeSchema(step, isLogged) : this.#execute(step, mostBytes, isLogged),
       );
       this.#transaction.rowid = result.rowid ?? this.#transaction.rowid;
       return result;
@@ -285,11 +289,13 @@ export class DatabaseState {
       if (kind === "rows" && this.hasRun) file.last.reset(this.#transaction.rowid);
       // Statements are compiled for the settings, and only a pragma that runs makes SQLite compile them again.
       if (kind === "setting") file.connection.forgetStatements();
-      return errorOfDriver(error);
+      if (!(error instanceof ReplacedParent)) return errorOfDriver(error);
+      this.#refusal = refused(error.message);
+      return this.#refusal;
     }
   }
 
-  #execute(step: Step, mostBytes: number): Result {
+  #execute(step: Step, mostBytes: number, isLogged: boolean): Result {
     // A migration may have hundreds of statements in a row, so the schema is read only when a statement needs it.
     if (this.#isSchemaStale && (step.kind === "rows" || step.kind === "read")) this.#learnSchema();
     if (step.kind === "setting") {
@@ -298,9 +304,11 @@ export class DatabaseState {
       this.hasRun = true;
     }
     if (step.kind === "rollbackTo" && this.#hasChangedSchema) this.#isSchemaStale = true;
-    return resultOf(this.file.connection, step, mostBytes, () => {
-      this.hasRun = true;
-    });
+    const run = (): Result =>
+      resultOf(this.file.connection, step, mostBytes, () => {
+        this.hasRun = true;
+      });
+    return step.kind === "rows" && !isLogged ? this.file.guardingIndexes(step.sql, run) : run();
   }
 
   #changeSchema(step: Step, isLogged: boolean): Result {
@@ -313,7 +321,7 @@ export class DatabaseState {
     file.run("SAVEPOINT _synod_schema");
     try {
       if (!isLogged) this.#flawsBefore ??= flawsOfSchema(file.connection);
-      const result = this.#execute(step, Number.POSITIVE_INFINITY);
+      const result = this.#execute(step, Number.POSITIVE_INFINITY, isLogged);
       checkSchema(file, step.sql);
       return result;
     } catch (error) {
@@ -340,6 +348,7 @@ export class DatabaseState {
 
   /** Why the transaction cannot be committed. It changes `last_insert_rowid()`, so call it last. */
   checkCommit(acceptsFlaws = false): SqlError | null {
+    if (this.#refusal !== null) return this.#refusal;
     return this.#checkCommit(this.#hasChangedSchema) ?? (acceptsFlaws ? null : this.#newFlaw());
   }
 
