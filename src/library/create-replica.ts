@@ -16,7 +16,6 @@ import type { StateMachine } from "./machine/machine.js";
 import { assignBackupTurns } from "./node/backup/backup-turns.js";
 import { ledgerOf } from "./node/backup/ledger.js";
 import type { Ledger } from "./node/backup/ownership.js";
-import type { Origin } from "./node/backup/predecessors.js";
 import type { BackupPlan } from "./node/backup/series.js";
 import { backupPlanOf } from "./node/backup-options.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
@@ -339,7 +338,6 @@ export function startReplica<Command, Result, Query, Answer>(
     // Without this message, a process that was started twice would appear to hang.
     (text) => (logger ? logger.info({ replica: id }, text) : warnOfFault(text)),
   );
-  let origin: Origin | undefined;
   const replica: Replica<Command, Result, Query, Answer> = new Replica({
     ...ofEngine,
     id,
@@ -351,9 +349,6 @@ export function startReplica<Command, Result, Query, Answer>(
     openStorage: platform.storage({
       ...checked,
       convertBackup: backing?.convert,
-      onRestored: (restored) => {
-        origin = restored;
-      },
       shards: checked.own.shards,
       discovers: checked.discovery !== null,
       lockWait: waitsForLock ? lockWait : undefined,
@@ -376,12 +371,7 @@ export function startReplica<Command, Result, Query, Answer>(
   const backups =
     backupPlan === null
       ? undefined
-      : embeddedBackups(
-          replica,
-          backupPlan,
-          () => ({ dataDir, ledger: backupLedger, origin }),
-          backing?.snapshot,
-        );
+      : embeddedBackups(replica, backupPlan, () => ({ dataDir, ledger: backupLedger }), backing?.snapshot);
   if (metrics) {
     const status = () => statusWith(replica.status(), backups);
     fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });

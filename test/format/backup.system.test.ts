@@ -103,7 +103,7 @@ test("a restored directory has the state, its slot, and no vote", async () => {
   const { clusterId: id, replica, incarnation, restored } = identity!;
   assert.deepEqual({ id, replica, incarnation }, { id: clusterId, replica: 2, incarnation: 0 });
   const { above, ...source } = restored!;
-  assert.deepEqual(source, { slot: 11, sum: backup.sum });
+  assert.deepEqual(source, { slot: 11, sum: backup.sum, place: backup.path });
   assert.equal(replicaOf(above!), 2);
   assert.ok(roundOf(above!) > 1e10);
   assert.deepEqual([state?.slot, log?.compactedUpTo, log?.chosenUpTo, log?.promised], [11, 11, 11, 0]);

@@ -30,7 +30,7 @@ export function warnOnce(text: string): void {
 export function withSource<T>(
   command: Command,
   given: string,
-  use: (file: string) => Promise<T>,
+  use: (file: string, place: string) => Promise<T>,
 ): Promise<T> {
   const reading = {
     path: command.opts<{ identity?: string }>().identity,
@@ -39,6 +39,6 @@ export function withSource<T>(
   };
   return withPlainFile(checkedPlace(given), reading, (file, place) => {
     if (place !== given) console.error(`The newest backup is ${place}`);
-    return use(file);
+    return use(file, place);
   });
 }

@@ -273,9 +273,10 @@ function restore(): Command {
     const members = numberedPeers(peers);
     const witnessName = witnessOf(settings.get("witness"), peers);
     const witness = members.find((member) => member.name === witnessName)?.id;
-    const restore = (file: string) =>
+    const restore = (file: string, place: string) =>
       restoreBackup({
         file,
+        place,
         dataDir,
         token,
         members,
@@ -293,7 +294,9 @@ function restore(): Command {
       return console.log(`${dataDir} was restored before, and stays as it is`);
     const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
     const { backup, clusterId, isSkipped } = await mended(dataDir, () =>
-      isDirectory ? withMemberBackup(path, restore) : withSource(command, path, restore),
+      isDirectory
+        ? withMemberBackup(path, (file) => restore(file, path))
+        : withSource(command, path, restore),
     );
     if (isSkipped) return console.log(`${dataDir} was restored from this backup before, and stays as it is`);
     warnOfFlaws({ ...backup, path });

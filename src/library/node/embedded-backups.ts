@@ -34,7 +34,7 @@ function formatOf<C, R, Q, A>(replica: Replica<C, R, Q, A>): BackupFormat {
 export function embeddedBackups<C, R, Q, A>(
   replica: Replica<C, R, Q, A>,
   plan: BackupPlan,
-  owner: () => Pick<BackupOwner, "dataDir" | "ledger" | "origin">,
+  owner: () => Pick<BackupOwner, "dataDir" | "ledger">,
   snapshot: BackupPorts["snapshot"],
 ): Pick<ScheduledBackups, "alarms" | "stop"> {
   let backups: ScheduledBackups | undefined;

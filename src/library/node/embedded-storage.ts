@@ -19,7 +19,6 @@ import {
 import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
 import { isPrefix, withPlainFile } from "./backup/places.js";
-import type { Origin } from "./backup/predecessors.js";
 import { databaseFile, isDatabase } from "./database-file.js";
 import type { LockWait } from "./directory/directory-lock.js";
 import { fileSentence } from "./directory/file-errors.js";
@@ -47,8 +46,6 @@ export interface EmbeddedStorageOptions<C, R, Q, A> {
   readonly restore: RestoredFile | RestoreSource | null;
   /** What to restore in place of the file. */
   readonly convertBackup?: ((backup: RestoreSource) => RestoreSource) | undefined;
-  /** Called if this start has restored the directory. */
-  readonly onRestored?: ((origin: Origin) => void) | undefined;
   /** The option of a node, if it has several. */
   readonly shards?: number | undefined;
   /** Problems found before the start, for the operator. */
@@ -78,18 +75,16 @@ export function embeddedStorage<C, R, Q, A>(
       return machine;
     };
     let restored: StateMachine<C, R, Q, A> | null = null;
-    const restoreFrom = async (disk: Disk, backup: RestoreSource, place: string) => {
-      const machine = await restore(disk, options.convertBackup?.(backup) ?? backup, {
+    const restoreFrom = (disk: Disk, backup: RestoreSource, place: string) =>
+      restore(disk, options.convertBackup?.(backup) ?? backup, {
         id,
         cluster,
         given: { sum: backup.sum, shards: options.shards ?? 1 },
+        place,
         now: Date.now(),
         randomHex,
         openMachine,
       });
-      if (machine !== null) options.onRestored?.({ place, slot: backup.slot });
-      return machine;
-    };
     const restoreIfNeeded = async (disk: Disk, from: NonNullable<typeof options.restore>) => {
       const credentials = "state" in from ? undefined : from.credentials;
       const isLaterStart = (await wasRestored(disk)) && (await isPrefix(from.path, tell, credentials));

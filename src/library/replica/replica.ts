@@ -15,6 +15,7 @@ import type { GivenQuorums } from "../../paxos/terms/quorum-sizes.js";
 import { fault, inWording, REPLICA, replicaOf, say, type Words, worded } from "../faults/sentence.js";
 import { copyOf } from "../machine/copy.js";
 import { type MachineControl, StateClosed, StateCorrupt, type StateMachine } from "../machine/machine.js";
+import type { RestoredFrom } from "../wal/identity.js";
 import type { AskOptions, ProposeOptions, ReadOptions, ReadyOptions } from "./calls/call-options.js";
 import { checkCommandSize } from "./calls/command-limit.js";
 import { Closed, type NoSpace, Unavailable } from "./calls/errors.js";
@@ -103,6 +104,8 @@ export class Replica<C, R, Q, A> {
   #tellCrashed: (error: Error) => void = () => {};
   /** Resolves when the replica had to stop by itself, with the reason; a program then ends with status 1. */
   readonly crashed: Promise<Error>;
+  /** The backup from which its data directory was created, if any. It is known once the directory is open. */
+  restoredFrom: RestoredFrom | undefined;
   /** A product replaces this if it cannot do a leader's work at times. A priority then brings no leadership here. */
   wantsToLead = (): boolean => true;
 
@@ -176,6 +179,7 @@ export class Replica<C, R, Q, A> {
     try {
       const joining = new Joining(this.#opening, await this.#opening.open());
       this.#phase = joining;
+      this.restoredFrom = joining.opened.restored;
       const { logger } = this.options;
       if (logger !== undefined) {
         this.#log = new ClusterLog(logger, {

@@ -64,6 +64,8 @@ export interface RestoredFrom {
   readonly slot: Slot;
   /** Identifies the restored state: 64 hex digits. Unless it was `bumped`, the checksum of the backup. */
   readonly sum: string;
+  /** The path or URL of the backup. Missing before release 0.6.0. */
+  readonly place?: string | undefined;
   /** By how much the server's revision was raised, and the checksum of the backup. Only for people. */
   readonly bumped?: { readonly by: number; readonly sum: string };
   /** Ballots of the new cluster are higher than this one. Missing: any may be used. */

@@ -51,6 +51,8 @@ const WITNESS_PLACES = PLACES.map((name) => (name === STORE_NAME ? WITNESS_NAME 
 const MADE = [...PLACES, WITNESS_NAME, `${IDENTITY_NAME}.new`, WORKSHOP];
 
 export interface RestoreOptions extends SourceOptions {
+  /** The path or URL of the backup, if `file` is a temporary copy. */
+  readonly place?: string | undefined;
   readonly dataDir: string;
   readonly token: string;
   readonly members: readonly ClusterMember[];
@@ -76,7 +78,7 @@ export async function restoreBackup(
   const { witness, replica } = options;
   const isWitness = witness === replica;
   const cluster = defaultConfig(options.token, options.members, "majority", witness);
-  const source = sourceOf(backup, options.bumpRevision ?? 0);
+  const source = { ...sourceOf(backup, options.bumpRevision ?? 0), place: options.place ?? options.file };
   // The backup's checksum covers the id of its cluster, so the new id differs even with the same token and members.
   const clusterId = clusterIdOf(restoredConfig(cluster, source.sum));
   const path = resolve(options.dataDir);

@@ -58,6 +58,23 @@ test("backups go on when a member is killed, and a failure is an alarm until it 
     `${folder}-restored`,
   ];
   assert.match(await startSynod(restore).succeeded(), /restored 1 key at revision 2/);
+
+  const port = await freePorts([0, 1]);
+  const restored = startSynod([
+    ...["serve", "--data-dir", `${folder}-restored`, "--backup-dir", `${folder}-old`],
+    ...[
+      "--listen-client-urls",
+      `http://127.0.0.1:${port}`,
+      "--listen-peer-urls",
+      `http://127.0.0.1:${port + 1}`,
+    ],
+  ]);
+  t.after(() => restored.process.kill("SIGKILL"));
+  const warning = new RegExp(`started from .*${files[0]}, which may be older than .*${files.at(-1)}`);
+  await until(
+    () => warning.test(restored.output),
+    () => restored.output,
+  );
 });
 
 test("a cluster on a copied disk neither deletes nor hides the backups of the original", async (t) => {

@@ -3,6 +3,7 @@
 // its series, or finds itself at other addresses, begins a new series, and never touches the old one again.
 import type { BackupClaim, BackupRecord, ClusterSite } from "../../../paxos/cluster/backup-record.js";
 import { type NamedBackup, SKEW_MS } from "./names.js";
+import type { Origin } from "./predecessors.js";
 
 /** The record is saved with every commit of the state, so it stays small. */
 const MAX_CLAIMS = 48;
@@ -13,6 +14,8 @@ export interface Ledger {
   isKept(): boolean;
   /** Whether the cluster has started from no backup or file, and its record may say so. */
   hasBegunEmpty?(): boolean;
+  /** The file from which this member was restored, if any. */
+  origin?(): Origin | undefined;
   /** Undefined until the first one is saved. */
   record(): BackupRecord | undefined;
   site(): ClusterSite;

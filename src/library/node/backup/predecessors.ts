@@ -1,11 +1,11 @@
-// The backups of an earlier cluster, beside which a new one has started without their data. After a deploy that has
-// lost all disks, nothing else shows that the program is back at its first day.
+// Notices when a cluster has started without the data in an earlier cluster's backups. After a deploy that has lost
+// all disks, nothing else would show that the data is gone.
 import { basename } from "node:path";
 import { decodeFirstSector, SECTOR } from "../../replica/snapshots/format.js";
 import type { Destination, StoredBackup } from "./destination.js";
 import { parseBackupName } from "./names.js";
 
-/** The file from which a cluster has just been restored. */
+/** The file from which a cluster was restored. */
 export interface Origin {
   /** Its path or URL. */
   readonly place: string;

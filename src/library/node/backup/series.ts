@@ -27,12 +27,14 @@ import {
   wholeSeries,
   withClaim,
 } from "./ownership.js";
-import { begunEmptyText, newestOfOthers, type Origin, olderOriginText } from "./predecessors.js";
+import { begunEmptyText, newestOfOthers, olderOriginText } from "./predecessors.js";
 
 /** What a backup leaves free on the disk of the data directory, so that the member can go on writing. */
 const RESERVED_BYTES = 256 << 20;
 /** Two members seldom have the turn at once, and hardly ever again and again. */
 const CLAIM_TRIES = 3;
+/** An older file may have been restored on purpose, so a restart warns of it only until there are more backups. */
+const EARLY_BACKUPS = 3;
 
 export interface BackupPlan {
   /** A path, or an `s3://` URL. */
@@ -52,8 +54,6 @@ export interface BackupOwner {
   /** Empty if the program has storage of its own. */
   readonly dataDir: string;
   readonly ledger: Ledger;
-  /** Set if this process has restored its data directory. */
-  readonly origin?: Origin | undefined;
 }
 
 /** The files of the server and of the library differ. */
@@ -126,13 +126,15 @@ export class BackupSeries {
   }
 
   /**
-   * Resolves with an alarm if the cluster began empty beside backups that are still there, and warns if it has started
-   * from an older file. Null: there is no need to ask again. Undefined: the record cannot tell yet.
+   * Warns if the cluster was restored from a file that is older than another cluster's backups here. Resolves with an
+   * alarm if it began empty beside such backups, with null if there will never be one, and with undefined if it is too
+   * early to tell.
    */
   async checkPredecessors(signal: PlatformSignal): Promise<string | null | undefined> {
-    const { ledger, origin } = this.#owner;
+    const { ledger } = this.#owner;
     const record = ledger.record();
     if (record === undefined) return undefined;
+    const origin = record.number <= EARLY_BACKUPS ? ledger.origin?.() : undefined;
     if (record.firstAt === undefined && origin === undefined) return null;
     // Opening and saving give the destination's warnings.
     const to = await openDestination(this.#plan.directory, {

@@ -43,7 +43,7 @@ export class Joining<C, R, Q, A> implements Phase<C> {
       members: options.cluster.members,
       clusterId: opened.identity.clusterId,
       shards: options.shards,
-      isRestored: opened.isRestored,
+      isRestored: opened.restored !== undefined,
       onOusted: (rivals) => this.#onRivals(rivals),
       history: () => opened.executor.history ?? null,
       onOutvoted: (slot) => this.#onOutvoted(slot),

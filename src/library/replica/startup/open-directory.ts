@@ -17,6 +17,7 @@ import {
   DataDirectory,
   type GivenSettings,
   identityMissing,
+  type RestoredFrom,
   type StoredIdentity,
 } from "../../wal/identity.js";
 import { compactedUpToOf, type RecoveredLog } from "../../wal/open-log.js";
@@ -108,7 +109,8 @@ export interface Opened<C, R, Q, A> extends Pick<Storage<C, R, Q, A>, "disk" | "
   readonly digestFile: DigestFile;
   readonly identity: Identity;
   readonly runs: KnownRuns;
-  readonly isRestored: boolean;
+  /** Undefined if the directory was created empty. */
+  readonly restored: RestoredFrom | undefined;
   /** The time of the backup, if the log was replayed from its state; otherwise 0. */
   readonly backupTime: number;
   /** The slot of the state from which the log was replayed. */
@@ -230,7 +232,7 @@ export async function open<C, R, Q, A>(
   return {
     identity: { clusterId, replica: id, diskId, incarnation, run, earlierRuns: runs.earlier, knownVersion },
     runs,
-    isRestored: restored !== undefined,
+    restored,
     backupTime,
     heldAtStart: held.slot,
     disk,

@@ -34,6 +34,8 @@ export interface RestoreOptions<C, R, Q, A> {
   readonly cluster: ClusterConfig;
   /** The checksum of the file, and the option `shards`. With shards, the `sum` of the source follows from both. */
   readonly given?: { readonly sum: string; readonly shards: number };
+  /** The path or URL of the backup, of which the source may be a temporary copy. */
+  readonly place?: string;
   /** The time of day, in milliseconds since 1970. */
   readonly now: number;
   /** Returns two hex digits for each byte. */
@@ -181,14 +183,14 @@ function listed(names: readonly string[]): string {
 async function identify<C, R, Q, A>(
   disk: Disk,
   { slot, sum }: RestoreSource,
-  { id, cluster, now, randomHex }: RestoreOptions<C, R, Q, A>,
+  { id, cluster, place, now, randomHex }: RestoreOptions<C, R, Q, A>,
 ): Promise<void> {
   await makeRestored(disk, {
     clusterId: clusterIdOf(restoredConfig(cluster, sum)),
     replica: id,
     diskId: randomHex(16),
     cluster: { token: cluster.token, members: cluster.members },
-    restored: { slot, sum, above: aboveOldBallots(id, now) },
+    restored: { slot, sum, place, above: aboveOldBallots(id, now) },
   });
 }
 

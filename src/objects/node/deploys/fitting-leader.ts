@@ -1,5 +1,6 @@
-// Gives a Paxos group a leader whose program fits the shape of its objects (O10). Paxos elects any voter, so one that
-// does not fit runs nothing, and hands over. If it is ahead and nobody fits, it puts its own migrations in force.
+// Finds a leader whose program expects the shape that the objects have (O10). Paxos may elect any voter, so a leader
+// with another program runs nothing and hands over. If its program is newer and no other node can take over, it puts
+// its own migrations in force.
 import { failsUnlessBusy } from "../../../library/api/busy.js";
 import { pause, waitUntil } from "../../../library/api/waiting.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
