@@ -152,6 +152,11 @@ export async function replaceInTurn(cluster: ShardCluster): Promise<void> {
     first.slownessOfNewCopies = undefined;
     first.speedUpCopies();
     if (first.isGone || second.isGone) return;
+    for (let shard = 0; shard < cluster.shards; shard += 1)
+      demand(
+        cluster.holdersOf(shard).length >= cluster.copies,
+        () => `readyMeansWhole: the new ${first.name} is ready, although shard ${shard} lacks a copy`,
+      );
     await replaceDisk(cluster, second);
     cluster.reach("a node is destroyed as soon as another is ready");
   });
