@@ -265,6 +265,8 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     endlessCallCostsOneNode,
   };
   const mayLose = !cluster.isCalm && cluster.copies === 3;
+  // A spare node rebuilds the lost copies before a replacement has started, which leaves little to test.
+  const hasSpareNode = cluster.machines.length > cluster.copies;
   const name = cluster.site.dice.weighted({
     nothingMoves: 3,
     placementGroupIsDown: 2,
@@ -277,7 +279,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     zoneIsLost: mayLose && cluster.zones === 3 ? 10 : 0,
     allButOneRestart: mayLose ? 2 : 0,
     forgetVolumes: cluster.isCalm ? 0 : 2,
-    replaceInTurn: mayLose ? 2 : 0,
+    replaceInTurn: mayLose ? (hasSpareNode ? 2 : 12) : 0,
     copiesAreDeleted: mayLose ? 2 : 0,
     replacementCompletesLate: mayLose && cluster.machines.length >= 5 ? 5 : 0,
     slowCallIsAnswered: cluster.hasOnlyOutcomes && !cluster.isCalm ? 2 : 0,
