@@ -144,6 +144,14 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "!isNeeded(id)",
     replace: "true",
+    // Otherwise H11 refuses what the planner asks for.
+    also: [
+      {
+        file: "src/objects/shards/placement/needed-nodes.ts",
+        find: "involving.length > 0 && isRunning",
+        replace: "false",
+      },
+    ],
   },
   {
     name: "shards needed node replaced",

@@ -167,6 +167,7 @@ export async function copiesAreDeleted(cluster: ShardCluster): Promise<void> {
   const machine = cluster.site.dice.pick(cluster.holdersOf(0));
   await cluster.whileHealing(async () => {
     machine.stop(false);
+    machine.lostVoters = [...machine.copies.keys()];
     machine.copies.clear();
     machine.slownessOfNewCopies = SLOW_COPIES;
     await cluster.until(

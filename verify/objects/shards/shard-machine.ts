@@ -56,6 +56,8 @@ export class ShardMachine extends NodeMachine {
   wrongShards: number | undefined;
   /** Those on its volume, while that is not mounted. */
   absentCopies: readonly CopyFolder[] = [];
+  /** The paths of deleted copies that had voted. Their members must never start again. */
+  lostVoters: readonly string[] = [];
   slownessOfNewCopies: number | undefined;
   #isFull = false;
   /** While the disk is full: the statement that finds no room. SQLite may also get by with the space that it has. */
@@ -208,6 +210,8 @@ export class ShardMachine extends NodeMachine {
         cluster.createdCopies += 1;
         if (site.machines.every((other) => other === this || other.version > this.version))
           cluster.reach("a copy moves to the last node with the old Synod");
+        if (this.lostVoters.includes(dataDir))
+          site.log.violate(`keepsRightDisk: the lost ${dataDir} starts again with an empty folder`);
         const disk = new SimDisk(site.dice, () => {}, site.log.queue);
         disk.manners.slowness = this.slownessOfNewCopies ?? disk.manners.slowness;
         if (this.#isFull) {
