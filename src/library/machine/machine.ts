@@ -272,6 +272,11 @@ export interface DurableState {
    */
   readonly commitAfter?: { readonly bytes: number; readonly ms: number } | undefined;
   /**
+   * While more bytes than this are uncommitted, the replica executes nothing, and refuses its callers' commands. Without
+   * it, the replica refuses them above 64 MiB, but still executes those of other replicas. At least `commitAfter.bytes`.
+   */
+  readonly pauseAboveBytes?: number | undefined;
+  /**
    * Called before `close` when the machine has thrown `StateCorrupt`. Marks the saved state as damaged on disk, so that
    * the machine is empty at the next start and is rebuilt from the log and the other replicas.
    */

@@ -95,6 +95,11 @@ export class DiskSpace {
     return this.#fullFor !== "";
   }
 
+  /** Whether the disk is full, and nobody waits for space any more. */
+  get hasGivenUp(): boolean {
+    return this.isFull && this.#isClosed;
+  }
+
   /** Whether the replicas with free disk space are too few for a quorum. */
   get isQuorumFull(): boolean {
     return this.#isQuorumFull;

@@ -145,6 +145,16 @@ export class MemoryContent {
     this.bytes.set(bytes, position);
   }
 
+  /** Makes the file shorter, which is durable at once. No sync may be in progress. */
+  truncate(length: number): void {
+    this.bytes = this.bytes.slice(0, length);
+    this.length = length;
+    this.syncedLength = Math.min(this.syncedLength, length);
+    const sectors = Math.ceil(length / SECTOR);
+    this.#behind.splice(sectors);
+    for (const sector of this.#lost) if (sector >= sectors) this.#lost.delete(sector);
+  }
+
   #cover(sector: number, from: number, end: number): void {
     const isWhole = from <= sector * SECTOR && end >= Math.min((sector + 1) * SECTOR, this.length);
     if (isWhole && this.#lost.delete(sector)) this.#covered.add(sector);

@@ -19,6 +19,14 @@ export interface MemoryDiskOptions {
   readonly fault?: (operation: DiskOperation, name: string) => Error | null;
 }
 
+/** A file with the operations of a store that cannot always wait. */
+export interface DirectFile extends DiskFile {
+  /** Returns how many bytes it has put `into`. */
+  readNow(position: number, into: Uint8Array): number;
+  writeNow(position: number, bytes: Uint8Array): void;
+  truncate(length: number): void;
+}
+
 /** Gives a file its name, or removes the name if `content` is null. */
 function named(files: Map<string, MemoryContent>, name: string, content: MemoryContent | null): void {
   if (content === null) files.delete(name);
@@ -158,12 +166,36 @@ export class MemoryDisk implements Disk {
   }
 
   async open(name: string, create: boolean): Promise<DiskFile> {
-    if (create) {
-      if (this.#files.has(name)) throw new Error(`${name}: file exists`);
-      if (this.used >= this.quota) throw noSpace(`no space left on device, ${name}`);
-      this.#name(name, new MemoryContent());
-    }
+    if (create) this.#create(name);
     return this.#file(name, this.#content(name));
+  }
+
+  #create(name: string): void {
+    if (this.#files.has(name)) throw new Error(`${name}: file exists`);
+    if (this.used >= this.quota) throw noSpace(`no space left on device, ${name}`);
+    this.#name(name, new MemoryContent());
+  }
+
+  /** Creates the file if it does not exist. */
+  openDirect(name: string): DirectFile {
+    if (!this.has(name)) this.#create(name);
+    const content = this.#content(name);
+    return {
+      ...this.#file(name, content),
+      readNow: (position, into) => {
+        const end = Math.max(position, Math.min(position + into.length, content.length));
+        if (!content.canRead(position, end)) throw ioError("read");
+        into.set(content.part(position, end));
+        return end - position;
+      },
+      writeNow: (position, bytes) => {
+        this.writes += 1;
+        const error = this.#outOfQuota(name, content, position, bytes);
+        if (error !== null) throw error;
+        content.write(position, bytes);
+      },
+      truncate: (length) => content.truncate(length),
+    };
   }
 
   async rename(from: string, to: string): Promise<void> {

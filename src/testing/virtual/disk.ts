@@ -28,6 +28,11 @@ export class VirtualDisk {
     });
   }
 
+  /** For tests that fill or damage it. */
+  get memory(): MemoryDisk {
+    return this.#memory;
+  }
+
   /** The disk as the process of `life` sees it. */
   view(life: ProcessLife): Disk {
     this.#life = life;

@@ -59,7 +59,11 @@ export async function hold<C, R, Q, A>(
       durable,
       snapshots,
       isSnapshotted: false,
-      pace: { ...STORE_PACE, ...durable.commitAfter },
+      pace: {
+        ...STORE_PACE,
+        ...durable.commitAfter,
+        mostBytes: durable.pauseAboveBytes ?? STORE_PACE.mostBytes,
+      },
       isCopying: () => false,
       safeUpTo,
     };

@@ -1,7 +1,7 @@
 // Opens a data directory: identity, log, machine, and the genesis if there is one. Everything on disk is checked here,
 // before the replica sends its first message (G2, D2).
 
-import { isNoSpace } from "../../../base/no-space.js";
+import { isNoSpace, noSpace } from "../../../base/no-space.js";
 import { PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import { type ClusterConfig, decodeGenesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
@@ -45,6 +45,8 @@ import { checkReplay, type ReplayCheck, recoveredState, replay } from "./replay.
  * watermark, which is written with the mark. This saves one of three syncs for a single write.
  */
 const MARK_AFTER_HEARTBEATS = 1.5;
+/** How often a replay that waits for a commit looks whether it can go on. */
+const SAVING_POLL_MS = 10;
 
 type HeldState = { readonly slot: Slot; readonly meta: Uint8Array };
 
@@ -211,8 +213,11 @@ export async function open<C, R, Q, A>(
   const replayCheck = await checkReplay(executor, digests, recovered.chosenUpTo, pause);
   const fence = await readFence(disk);
   if (fence !== null || replayCheck.unmatched !== null) await committer.suspend();
+  executor.saving = committer;
   await replay(executor, recovered.chosenUpTo, () => {
+    if (committer.isBehind && space.hasGivenUp) throw noSpace("the disk has no room to save the state");
     committer.poke(clock.now());
+    if (committer.isBehind) return new Promise((resolve) => clock.at(clock.now() + SAVING_POLL_MS, resolve));
     return pause();
   });
   const digestFile = new DigestFile(disk, digests, (error) => options.onFailed(error));

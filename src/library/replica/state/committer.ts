@@ -82,6 +82,11 @@ export class Committer {
     return this.#durable.uncommittedBytes() > this.#pace.mostBytes;
   }
 
+  /** Whether the machine wants execution to wait for a commit. While none can begin, it would wait for ever. */
+  get isBehind(): boolean {
+    return this.#durable.pauseAboveBytes !== undefined && !this.#isSuspended && this.isOverlayFull;
+  }
+
   /** Call this after executing commands, after a sync of the log, and at the deadline. */
   poke(now: number): void {
     if (this.#commit !== null || this.#isSuspended || this.#isWithoutSpace) return;

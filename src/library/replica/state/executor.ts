@@ -99,6 +99,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   isReplacing = false;
   /** Nothing is executed while the state is known to be wrong. */
   isFenced = false;
+  /** Nothing is executed while the machine has too much to save. Null until its state may be saved. */
+  saving: { readonly isBehind: boolean } | null = null;
   readonly #digesting: Digesting;
   /** Computes a digest; nothing is executed until it is done. */
   #steps: Iterator<unknown, NotedDigest | null> | null = null;
@@ -153,6 +155,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   }
 
   get #isHeldUp(): boolean {
+    if (this.saving?.isBehind === true) return true;
     return this.isPaused || this.isReplacing || this.isFenced || this.#options.isCopying();
   }
 
