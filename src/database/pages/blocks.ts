@@ -44,6 +44,10 @@ export class Unreadable extends Error {
   }
 }
 
+export function released(): Unreadable {
+  return new Unreadable("released", "the snapshot has been released, or the database is closed");
+}
+
 /** Makes an id of two unsigned 32-bit numbers. */
 export function stateIdOf(high: number, low: number): StateId {
   return high.toString(16).padStart(8, "0") + low.toString(16).padStart(8, "0");

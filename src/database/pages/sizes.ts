@@ -11,7 +11,7 @@ export interface PageSizes {
   readonly saveMs: number;
   /** Execution pauses while more is unsaved. At least `saveBytes`. */
   readonly mostUnsavedBytes: number;
-  /** How many blocks are copied before other work gets a turn. At most 511. */
+  /** How many blocks are copied before other work gets a turn. */
   readonly stepBlocks: number;
   /** A long copy is synced after this many bytes, because one long sync would delay those of the log. */
   readonly syncBytes: number;

@@ -46,12 +46,13 @@ export interface PageDisk extends ScratchDisk {
   pause(): Promise<void>;
 }
 
-export function damaged(file: Pick<ReadableFile, "path">, problem: string, cause?: unknown): Unreadable {
-  return new Unreadable("damaged", `${file.path} is damaged: ${problem}`, cause);
-}
+export class Damaged extends Unreadable {
+  readonly file: ReadableFile;
 
-export function isDamage(error: unknown): error is Unreadable {
-  return error instanceof Unreadable && error.reason === "damaged";
+  constructor(file: ReadableFile, problem: string, cause?: unknown) {
+    super("damaged", `${file.path} is damaged: ${problem}`, cause);
+    this.file = file;
+  }
 }
 
 /** Fills `into` and returns it, or throws `Unreadable`. */
@@ -59,10 +60,10 @@ export function readExactly(file: ReadableFile, position: number, into: Uint8Arr
   for (let tries = 1; ; tries += 1) {
     try {
       if (file.read(position, into) === into.length) return into;
-      throw damaged(file, `it ends before byte ${position + into.length}`);
+      throw new Damaged(file, `it ends before byte ${position + into.length}`);
     } catch (error) {
       if (!isIoError(error)) throw error;
-      if (tries === READ_TRIES) throw damaged(file, `the disk cannot read byte ${position}`, error);
+      if (tries === READ_TRIES) throw new Damaged(file, `the disk cannot read byte ${position}`, error);
     }
   }
 }
@@ -70,5 +71,5 @@ export function readExactly(file: ReadableFile, position: number, into: Uint8Arr
 /** Rule 3: every block comes from the disk through this function. */
 export function readChecked(file: ReadableFile, position: number, sum: number, into: Uint8Array): Uint8Array {
   if (crc32(readExactly(file, position, into)) === sum) return into;
-  throw damaged(file, `the block at byte ${position} has a wrong checksum`);
+  throw new Damaged(file, `the block at byte ${position} has a wrong checksum`);
 }

@@ -60,6 +60,10 @@ function openTemporary(path: string): TemporaryFile {
   const descriptor = openSync(path, "wx+", 0o600);
   // Node.js closes the files of a worker that is terminated, so a file without a name leaves nothing behind.
   rmSync(path, { force: true });
+  return writableFile(path, descriptor);
+}
+
+export function writableFile(path: string, descriptor: number): TemporaryFile {
   return {
     ...readableFile(path, descriptor),
     write(position, bytes) {

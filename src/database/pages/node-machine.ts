@@ -1,0 +1,9 @@
+// The page machine as it is shipped: in a data directory, with the usual sizes.
+import { openNodeDisk } from "./files/node-disk.js";
+import { PageMachine } from "./machine.js";
+import type { Inspector } from "./plain-files.js";
+import { PAGE_SIZES } from "./sizes.js";
+
+export function nodePageMachine(inspector: Inspector): PageMachine {
+  return new PageMachine({ openDisk: openNodeDisk, sizes: PAGE_SIZES, inspector });
+}

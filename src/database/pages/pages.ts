@@ -1,0 +1,70 @@
+// All that the sessions use of a replica's pages, in the main thread: they pin a snapshot, read its blocks, and commit
+// what an overlay has changed. docs/internals/database.md has the rules that comments in this folder cite by number.
+import { assert } from "../../base/assert.js";
+import { StateCorrupt } from "../../library/machine/machine.js";
+import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
+import type { BlockSource, Snapshot } from "./blocks.js";
+import type { ScratchDisk, TemporaryFile } from "./files/disk.js";
+import { type PageReplica, storeOf } from "./machine.js";
+import { commit, discardAbandoned, type Outcome, type Proposal } from "./proposing/commit.js";
+import { answerAboutRoom } from "./proposing/room.js";
+import type { SharedFile } from "./sharing/link.js";
+import type { PageStore } from "./store.js";
+
+export class Pages implements BlockSource, ScratchDisk {
+  readonly #replica: PageReplica;
+
+  constructor(replica: PageReplica) {
+    this.#replica = replica;
+    answerAboutRoom(replica);
+    discardAbandoned(replica).catch((error: Error) => replica.fail(error));
+  }
+
+  get #store(): PageStore {
+    const { machine } = this.#replica;
+    if (machine instanceof WitnessMachine) throw machine.refusal;
+    const store = storeOf(this.#replica);
+    assert(store !== null, "the replica has a page machine");
+    return store;
+  }
+
+  /** The state that this replica has applied, without a pin. Throws like a local read. */
+  get current(): Snapshot {
+    return this.#replica.withState(() => this.#store.state.current);
+  }
+
+  /** Like `current`, but its blocks can be read until `release`. */
+  pin(): Snapshot {
+    return this.#replica.withState(() => this.#store.state.pin("reader"));
+  }
+
+  /** Call it once for each `pin`. The replica may have stopped. */
+  release(snapshot: Snapshot): void {
+    this.#store.release(snapshot);
+  }
+
+  /** Damage stops the replica, which copies another's state at its next start. */
+  readBlock(snapshot: Snapshot, block: number): Uint8Array {
+    try {
+      return this.#store.readBlock(snapshot, block);
+    } catch (error) {
+      if (!(error instanceof StateCorrupt)) throw error;
+      this.#replica.fail(error);
+      throw error.cause;
+    }
+  }
+
+  /** What a worker needs to read by itself. */
+  share(): SharedFile {
+    return this.#store.share();
+  }
+
+  openTemporary(): TemporaryFile {
+    return this.#store.disk.openTemporary();
+  }
+
+  /** Never rejects. */
+  commit(proposal: Proposal): Promise<Outcome> {
+    return commit(this.#replica, proposal);
+  }
+}

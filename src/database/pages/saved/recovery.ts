@@ -1,0 +1,67 @@
+// What a start finds in the folder. The state is the highest generation that has been saved. If that is damaged, the
+// machine starts empty, and the replica rebuilds it from the log and from the other replicas.
+import { Damaged, type PageDisk } from "../files/disk.js";
+import type { PageSizes } from "../sizes.js";
+import { Generation, generationOf, nameOf } from "./generation.js";
+import type { Journal } from "./journal.js";
+import { SavedFile } from "./saved-file.js";
+
+/** The last file that was given up. It may be the only copy, from which SQLite's tools can still recover rows. */
+const DAMAGED_NAME = "damaged.db";
+
+export interface StoredState {
+  readonly saved: SavedFile;
+  /** Has the pieces that the summary of `saved` names. */
+  readonly staged: Journal | null;
+}
+
+export async function recover(
+  disk: PageDisk,
+  sizes: PageSizes,
+  tell: (fault: string) => void,
+): Promise<StoredState> {
+  const names = await disk.list();
+  const numbers = [...new Set(names.flatMap((name) => generationOf(name) ?? []))].sort((a, b) => b - a);
+  let found: StoredState | null = null;
+  for (const number of numbers) {
+    if (!(["pages", "intent"] as const).every((kind) => names.includes(nameOf(number, kind)))) continue;
+    const generation = new Generation(disk, number);
+    try {
+      found = await load(generation, sizes);
+      if (found !== null) break;
+    } catch (error) {
+      if (!(error instanceof Damaged)) throw error;
+      await setAside(generation);
+      tell(`${error.message}. The database has been set aside as ${DAMAGED_NAME} in that folder`);
+      break;
+    } finally {
+      if (found === null) await generation.close();
+    }
+  }
+  const generation = found?.saved.generation ?? new Generation(disk, Math.max(0, ...numbers) + 1);
+  try {
+    for (const name of await disk.list()) {
+      const isOurs = generationOf(name) !== null || name.startsWith("scratch-");
+      if (isOurs && !generation.isOpen(name)) await disk.remove(name);
+    }
+    await disk.syncDirectory();
+    return found ?? { saved: await SavedFile.open(generation, sizes), staged: null };
+  } catch (error) {
+    await generation.close();
+    throw error;
+  }
+}
+
+async function load(generation: Generation, sizes: PageSizes): Promise<StoredState | null> {
+  const saved = await SavedFile.open(generation, sizes);
+  if (!(await saved.load())) return null;
+  await saved.removeJournalsExcept([]);
+  const { stagedIn, summary } = saved.head;
+  return { saved, staged: summary.staged && (await saved.loadJournal(stagedIn, summary.staged)) };
+}
+
+/** No start uses the generation after this. It needs no disk space. */
+export async function setAside({ disk, number }: Generation): Promise<void> {
+  await disk.rename(nameOf(number, "pages"), DAMAGED_NAME);
+  await disk.syncDirectory();
+}

@@ -1,0 +1,163 @@
+// What happens to the processes, disks and links of a cluster with pages. Each fault is over when its promise resolves.
+import assert from "node:assert/strict";
+import { BLOCK_BYTES } from "../../src/database/pages/blocks.js";
+import type { PageCluster } from "../../test/support/page-cluster.js";
+import { FOLDER } from "../../test/support/page-disk.js";
+import type { Dice } from "../server/world/dice.js";
+
+export const FAULT_SITUATIONS = [
+  "a power failure tears the file",
+  "a power failure tears a journal",
+  "a power failure tears a head",
+  "a recovery is interrupted",
+  "a disk is full",
+  "an overwrite finds no space",
+] as const;
+
+type Reach = (situation: (typeof FAULT_SITUATIONS)[number]) => void;
+
+export class Faults {
+  readonly #world: PageCluster;
+  readonly #dice: Dice;
+  readonly #reach: Reach;
+  /** Only one replica ever loses its state. */
+  readonly #rotting: number;
+  hasFilledDisk = false;
+
+  constructor(world: PageCluster, dice: Dice, reach: Reach) {
+    this.#world = world;
+    this.#dice = dice;
+    this.#reach = reach;
+    this.#rotting = dice.pick(world.ids);
+  }
+
+  some(): Promise<unknown> {
+    const dice = this.#dice;
+    const { ids, leader } = this.#world;
+    const id = dice.chance(0.3) ? leader || 1 : dice.pick(ids);
+    const faults = {
+      crash: () => this.#crash(id),
+      blackout: () => Promise.all(ids.map((each) => this.#crash(each))),
+      close: () => this.#close(id),
+      stall: () => this.#stall(id),
+      cut: () => this.#cut(id),
+      fill: () => Promise.all((dice.chance(0.3) ? ids : [id]).map((each) => this.#fill(each))),
+      refuse: () => this.#refuseWrites(id),
+      damage: () => this.#damage(this.#rotting),
+    };
+    return faults[
+      dice.weighted({ crash: 6, blackout: 2, close: 1, stall: 1, cut: 3, fill: 3, refuse: 1, damage: 2 })
+    ]();
+  }
+
+  #last(): Promise<void> {
+    return this.#world.sleep(this.#dice.pick([20, 200, 700, 1500]));
+  }
+
+  async #crash(id: number): Promise<void> {
+    await this.#endAtSomeWrite(id);
+    await this.#last();
+    this.#world.start(id);
+    if (this.#dice.chance(0.5)) return;
+    await this.#endAtSomeWrite(id);
+    if (!this.#world.life(id).replica.hasMachine) this.#reach("a recovery is interrupted");
+    this.#world.start(id);
+  }
+
+  /** A save takes a millisecond, so a crash at a random time would seldom hit one. */
+  async #endAtSomeWrite(id: number): Promise<void> {
+    const { disk, ended } = this.#world.life(id);
+    let left = this.#dice.below(25);
+    disk.beforeChange = () => {
+      left -= 1;
+      if (left < 0) this.#end(id);
+    };
+    await Promise.race([ended, this.#world.sleep(600)]);
+    if (this.#world.life(id).process.isAlive) this.#end(id);
+  }
+
+  #end(id: number): void {
+    if (this.#dice.chance(0.25)) {
+      this.#world.kill(id);
+      return;
+    }
+    const torn = this.#world.crash(id) ?? "";
+    if (torn.endsWith(".pages")) this.#reach("a power failure tears the file");
+    if (torn.includes(".journal")) this.#reach("a power failure tears a journal");
+    if (torn.endsWith(".head")) this.#reach("a power failure tears a head");
+  }
+
+  async #close(id: number): Promise<void> {
+    const { replica, disk } = this.#world.life(id);
+    await replica.close();
+    assert.equal(disk.openFiles, 0, "leavesNothing: files are open after close");
+    this.#world.kill(id);
+    await this.#last();
+    this.#world.start(id);
+  }
+
+  async #stall(id: number): Promise<void> {
+    const { process } = this.#world.life(id);
+    process.isPaused = true;
+    await this.#last();
+    process.resume();
+  }
+
+  async #cut(id: number): Promise<void> {
+    const isLossy = this.#dice.chance(0.3);
+    this.#world.isolate(id, isLossy ? { loss: 0.1, doubling: 0.1, jitter: 10 } : { blocked: true });
+    await this.#last();
+    this.#world.heal();
+  }
+
+  async #fill(id: number): Promise<void> {
+    const { memory } = this.#world.disk(id);
+    this.hasFilledDisk = true;
+    memory.quota = memory.used + this.#dice.pick([-40, 0, 4, 30]) * BLOCK_BYTES;
+    await this.#last();
+    if (this.#world.life(id).replica.lackOfSpace !== null) this.#reach("a disk is full");
+    if (this.#dice.chance(0.3)) {
+      await (this.#dice.chance(0.5) ? this.#close(id) : this.#crash(id));
+      await this.#last();
+    }
+    memory.quota = Number.POSITIVE_INFINITY;
+  }
+
+  async #refuseWrites(id: number): Promise<void> {
+    const { disk } = this.#world.life(id);
+    this.hasFilledDisk = true;
+    disk.refusesWrite = (path) => {
+      const isRefused = this.#dice.chance(0.15);
+      if (isRefused && path.endsWith(".sums")) this.#reach("an overwrite finds no space");
+      return isRefused;
+    };
+    await this.#last();
+    disk.refusesWrite = () => false;
+  }
+
+  async #damage(id: number): Promise<void> {
+    const dice = this.#dice;
+    const { memory } = this.#world.disk(id);
+    const ending = dice.pick([".pages", ""]);
+    const paths = memory
+      .names()
+      .filter((path) => path.startsWith(FOLDER) && path.endsWith(ending) && memory.bytesOf(path).length > 0);
+    if (paths.length === 0) return;
+    this.#world.damaged.add(id);
+    const path = dice.pick(paths);
+    const bytes = memory.bytesOf(path);
+    // Most files have only padding after their first bytes.
+    const at = dice.below(dice.pick([Math.min(40, bytes.length), bytes.length]));
+    const block = at - (at % BLOCK_BYTES);
+    const kind = dice.weighted({ flip: 4, zeros: 1, misplace: 1, unreadable: 1 });
+    if (kind === "flip") bytes[at]! ^= 1 << dice.below(8);
+    else if (kind === "zeros") bytes.fill(0, block, block + BLOCK_BYTES);
+    else if (kind === "misplace") bytes.copyWithin(0, block, block + BLOCK_BYTES);
+    else memory.loseSectors(path, at, at + 1);
+    if (dice.chance(0.3)) {
+      this.#world.kill(id);
+      this.#world.start(id);
+    }
+    await this.#last();
+  }
+}
