@@ -65,7 +65,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "database stale turn",
     what: "a writer begins without catching up, as long as its replica believes that it has the lock",
-    file: `${SESSIONS}/committer.ts`,
+    file: `${SESSIONS}/write-gate.ts`,
     find: "if (mark > this.#freshMark)",
     replace: "if (false)",
   },
@@ -100,7 +100,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "database turn not fenced",
     what: "a migrator writes although another replica has written since it looked",
-    file: `${SESSIONS}/committer.ts`,
+    file: `${SESSIONS}/write-gate.ts`,
     find: "entry.base !== exclusion.expected",
     replace: "false",
   },

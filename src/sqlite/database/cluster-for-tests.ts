@@ -5,6 +5,7 @@ import type { DriverConnection, SqliteDriver } from "../driver.js";
 import { driver } from "../machines-for-tests.js";
 import { Failure, TestClient } from "./client-for-tests.js";
 import { HranaService } from "./hrana/service.js";
+import { statementBackend } from "./hrana/statement-backend.js";
 import { decodeEntry, type Entry } from "./machine/entry.js";
 import { databaseMachine } from "./machine/machine.js";
 import type { DatabaseReplica } from "./sessions/access.js";
@@ -102,7 +103,10 @@ export class DatabaseCluster {
 
 function lifeOf(replica: DatabaseReplica): Life {
   const sessions = sessionsOf(replica, TIMEOUTS);
-  const service = new HranaService(sessions, { maxAnswerBytes: MOST_ANSWER_BYTES, maxStreams: 1000 });
+  const service = new HranaService(statementBackend(sessions), {
+    maxAnswerBytes: MOST_ANSWER_BYTES,
+    maxStreams: 1000,
+  });
   let crash = (): void => {};
   const crashed = new Promise<never>((_, reject) => {
     crash = () => reject(new Failure({ code: CRASHED, message: "the replica has crashed" }));

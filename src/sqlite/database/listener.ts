@@ -8,19 +8,19 @@ import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { hostPortText } from "../../base/host-port.js";
 import { messageOf } from "../../base/thrown.js";
+import type { Backend } from "./hrana/backend.js";
 import { HranaService, type HttpAnswer, refusal } from "./hrana/service.js";
 import type { CheckedListenOptions, DatabaseListener } from "./listen-options.js";
-import type { Sessions } from "./sessions/sessions.js";
 
 /** Connections beyond one for each stream, so that a client is told about that limit. */
 const SPARE_CONNECTIONS = 100;
 /** How long requests that are running may take once the listener is closed. */
 const CLOSE_MS = 1000;
 
-export async function listen(sessions: Sessions, options: CheckedListenOptions): Promise<DatabaseListener> {
-  const { replica } = sessions.access;
+export async function listen(backend: Backend, options: CheckedListenOptions): Promise<DatabaseListener> {
+  const { replica } = backend;
   const { host, port, tls, maxStreams } = options;
-  const service = new HranaService(sessions, options);
+  const service = new HranaService(backend, options);
   const server = serverOf(tls, (request, response) => {
     const send = ({ status, body }: HttpAnswer): void => {
       // Otherwise the rest of a refused request would be read.

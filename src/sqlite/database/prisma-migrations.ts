@@ -3,54 +3,48 @@
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { shown } from "../../library/node/option-values.js";
-import type { SqliteDriver } from "../driver.js";
+import type { StoredValue } from "../connection.js";
 import type { WrittenMigration } from "../migration.js";
 import { migrationsIn } from "../migration-folder.js";
 import { hashesOf, inPrismaOrder, notingOf, PRISMA_TABLE, TOOLS, toolTableOf } from "../tool-tables.js";
 import type { Result } from "./machine/results.js";
-import { callOf, scriptOf } from "./prisma-script.js";
-import type { Call } from "./sessions/call.js";
-import { Session } from "./sessions/session.js";
-import type { Sessions } from "./sessions/sessions.js";
 import { SqlError } from "./statements/sql-error.js";
 
-const MOST_BYTES = 32 << 20;
-/** A virtual table makes its shadow tables itself. */
-const SCHEMA = `SELECT sql FROM sqlite_schema WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*'
-  AND name NOT IN (SELECT name FROM pragma_table_list WHERE type = 'shadow') ORDER BY type <> 'table', rowid`;
+/** Of the rows that a migration's statements return. */
+export const MOST_BYTES = 32 << 20;
+
+/** What differs between the forms of the database. Statements that fail reject with an `SqlError`. */
+export interface Migrator {
+  exclusively<T>(work: () => Promise<T>): Promise<T>;
+  report(fault: string): void;
+  rowsOf(sql: string): Promise<Result["rows"]>;
+  /** Runs the migration and its `notesOf` in one transaction. */
+  apply(migration: WrittenMigration): Promise<void>;
+  afterChanges?(): Promise<void>;
+}
 
 /** Resolves with the names of those that it has run. */
 export async function applyPrismaMigrations(
-  sessions: Sessions,
+  migrator: Migrator,
   folder: string | { readonly href: string },
-  driver: SqliteDriver,
 ): Promise<string[]> {
   const migrations = prismaMigrationsIn(pathOf(folder));
-  return sessions.writers.exclusively(async () => {
-    const checksums = await checksumsOfFinished(sessions);
+  return migrator.exclusively(async () => {
+    const checksums = await checksumsOfFinished(migrator);
     const applied: string[] = [];
     for (const migration of migrations) {
       const { name } = migration.label!;
       if (!checksums.has(name)) {
-        await apply(sessions, migration, driver);
+        await apply(migrator, migration);
         applied.push(name);
       } else if (![migration.fileHash, ...hashesOf(migration)].includes(String(checksums.get(name))))
-        sessions.access.replica.report(
+        migrator.report(
           `the migration ${name} was edited after it had run, which has no effect: undo that, and add a new one`,
         );
     }
-    if (applied.length > 0) await reportFlaws(sessions);
+    if (applied.length > 0) await migrator.afterChanges?.();
     return applied;
   });
-}
-
-/** They are not refused, because the migrations may have run elsewhere, and then cannot be edited. */
-async function reportFlaws({ access }: Sessions): Promise<void> {
-  const flaws = await access.use(null, (state) => {
-    state.endTrial();
-    return state.flaws;
-  });
-  for (const flaw of flaws) access.replica.report(`the ${flaw}`);
 }
 
 function pathOf(folder: unknown): string {
@@ -69,11 +63,10 @@ function prismaMigrationsIn(folder: string): WrittenMigration[] {
 }
 
 /** By name. */
-async function checksumsOfFinished(sessions: Sessions): Promise<Map<unknown, unknown>> {
-  if ((await rowsOf(sessions, `SELECT 1 FROM sqlite_schema WHERE name = '${PRISMA_TABLE}'`)).length === 0)
+async function checksumsOfFinished(migrator: Migrator): Promise<Map<unknown, unknown>> {
+  if ((await migrator.rowsOf(`SELECT 1 FROM sqlite_schema WHERE name = '${PRISMA_TABLE}'`)).length === 0)
     return new Map();
-  const rows = await rowsOf(
-    sessions,
+  const rows = await migrator.rowsOf(
     `SELECT migration_name, checksum, finished_at FROM ${PRISMA_TABLE} WHERE rolled_back_at IS NULL`,
   );
   const failed = rows.find(([, , finishedAt]) => finishedAt === null);
@@ -85,37 +78,20 @@ async function checksumsOfFinished(sessions: Sessions): Promise<Map<unknown, unk
   return new Map(rows.map(([name, checksum]) => [name, checksum]));
 }
 
-async function apply(
-  sessions: Sessions,
-  { sql: text, label }: WrittenMigration,
-  driver: SqliteDriver,
-): Promise<void> {
+async function apply(migrator: Migrator, migration: WrittenMigration): Promise<void> {
   try {
-    const schema = (await rowsOf(sessions, SCHEMA)).map(([definition]) => String(definition));
-    const { hasForeignKeys, calls } = scriptOf(text, schema, driver);
-    const session = new Session(sessions, { hasForeignKeys, rowid: 0n, acceptsFlaws: true });
-    const { sql, values } = notingOf(label!, sessions.access.replica.wallNow());
-    await runAll(session, [
-      ...calls,
-      callOf(toolTableOf(TOOLS.prisma).definition),
-      callOf(
-        sql,
-        values.map((value) => (typeof value === "number" ? BigInt(Math.floor(value)) : value)),
-      ),
-    ]);
+    await migrator.apply(migration);
   } catch (cause) {
     if (!(cause instanceof SqlError)) throw cause;
-    throw new Error(`the migration ${label!.name} has failed: ${cause.message}`, { cause });
+    throw new Error(`the migration ${migration.label!.name} has failed: ${cause.message}`, { cause });
   }
 }
 
-async function rowsOf(sessions: Sessions, sql: string): Promise<Result["rows"]> {
-  return (await runAll(new Session(sessions), [callOf(sql)]))[0]!.rows;
-}
-
-async function runAll(session: Session, calls: readonly Call[]): Promise<readonly Result[]> {
-  const outcomes = await session.executeAll(calls, MOST_BYTES);
-  const last = outcomes instanceof SqlError ? outcomes : outcomes.at(-1);
-  if (last instanceof SqlError) throw last;
-  return outcomes as readonly Result[];
+/** The statements that record a migration in Prisma's table. */
+export function notesOf({ label }: WrittenMigration, now: number): { sql: string; values: StoredValue[] }[] {
+  const { sql, values } = notingOf(label!, now);
+  return [
+    { sql: toolTableOf(TOOLS.prisma).definition, values: [] },
+    { sql, values: values.map((value) => (typeof value === "number" ? BigInt(Math.floor(value)) : value)) },
+  ];
 }

@@ -44,7 +44,7 @@ export function callOf(sql: string, values: Call["values"] = []): Call {
 }
 
 /** One pragma has no effect within a transaction of the migration, and the other only within or right before one. */
-function withoutIdlePragmas(sql: string): string {
+export function withoutIdlePragmas(sql: string): string {
   let isInTransaction = false;
   const statements = statementsIn(sql);
   return replaceStatements(sql, statements, (statement) => {

@@ -7,7 +7,7 @@ import type { HranaService, HttpAnswer } from "./service.js";
 const THROWN_FOR_PRISMA = ["SQLITE_CONSTRAINT", "SQLITE_BUSY"];
 const HEADERS = { "content-type": "application/json" };
 
-export function fetchOf(service: HranaService): DatabaseFetch {
+export function fetchOf(service: Pick<HranaService, "answer">): DatabaseFetch {
   return async (input, init) => responseOf(await answerTo(service, input, init));
 }
 
@@ -23,7 +23,7 @@ export function prismaFetchOf(service: HranaService): DatabaseFetch {
 }
 
 async function answerTo(
-  service: HranaService,
+  service: Pick<HranaService, "answer">,
   ...[input, init]: Parameters<DatabaseFetch>
 ): Promise<HttpAnswer> {
   // Older clients have a class `Request` of their own.

@@ -1,6 +1,5 @@
 // Hrana over HTTP with JSON, apart from how requests arrive: its routes, and the streams that batons stand for.
-import { Session } from "../sessions/session.js";
-import type { Sessions } from "../sessions/sessions.js";
+import type { Backend } from "./backend.js";
 import { batonOf, stateIn } from "./baton.js";
 import { BadRequest, type Pipeline, readPipeline } from "./requests.js";
 import { cursorJson, type PipelineResponse, pipelineJson } from "./responses.js";
@@ -35,7 +34,7 @@ export function refusal(status: number, code: string, message: string): HttpAnsw
 }
 
 export class HranaService {
-  readonly #sessions: Sessions;
+  readonly #backend: Backend;
   readonly #limits: ServiceLimits;
   /** By baton. Each answer has a new one, so the requests of a transaction cannot overtake or repeat each other. */
   readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: unknown }>();
@@ -44,10 +43,10 @@ export class HranaService {
   #running = 0;
   #isClosed = false;
 
-  constructor(sessions: Sessions, limits: ServiceLimits) {
-    this.#sessions = sessions;
+  constructor(backend: Backend, limits: ServiceLimits) {
+    this.#backend = backend;
     this.#limits = limits;
-    const { replica } = sessions.access;
+    const { replica } = backend;
     // Its timers would keep the process alive.
     const stopObserving = replica.waiters.observe(() => {
       if (!replica.isOpen) this.close();
@@ -133,14 +132,13 @@ export class HranaService {
   #open(baton: string | null): Stream | undefined {
     if (baton !== null && this.#spent.has(baton)) return undefined;
     const state = baton === null ? undefined : stateIn(baton);
-    return state === null
-      ? undefined
-      : new Stream(new Session(this.#sessions, state?.settings), state?.hasInserted);
+    const session = state === null ? undefined : this.#backend.open(state);
+    return session && new Stream(session);
   }
 
   #keep(stream: Stream): string {
-    const { access, idleTransactionMs } = this.#sessions;
-    const { clock, options } = access.replica;
+    const { replica, idleTransactionMs } = this.#backend;
+    const { clock, options } = replica;
     const { idleState } = stream;
     const baton = batonOf(options.randomHex(16), idleState);
     if (idleState !== null && !stream.hasStoredSql) return baton;
@@ -153,7 +151,7 @@ export class HranaService {
     const waiting = baton === null ? undefined : this.#waiting.get(baton);
     if (waiting === undefined) return undefined;
     this.#waiting.delete(baton!);
-    this.#sessions.access.replica.clock.cancel(waiting.timer);
+    this.#backend.replica.clock.cancel(waiting.timer);
     return waiting.stream;
   }
 }

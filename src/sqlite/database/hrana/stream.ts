@@ -1,12 +1,7 @@
 // A stream of Hrana: a session, and the SQL texts that its client has stored.
 import { NO_RESULT, type Outcome } from "../machine/results.js";
-import type { Call } from "../sessions/call.js";
-import type { Session } from "../sessions/session.js";
-import { NO_ARGUMENTS, valuesFor } from "../statements/parameters.js";
-import { SqlError, tooBig } from "../statements/sql-error.js";
-import { isRunnable, type Statement, splitScript, statementOf } from "../statements/statement.js";
-import type { IdleState } from "./baton.js";
-import { NO_PAST, type Past, pastAfter, pragmaWouldEnd, transactionWouldEnd } from "./carry-over.js";
+import { orError, orThrow, SqlError, tooBig } from "../statements/sql-error.js";
+import type { Query, StreamSession, WholeTransaction } from "./backend.js";
 import type { BatchStep, Condition, SqlSource, Stmt, StreamRequest } from "./requests.js";
 import { errorIn, type StreamResponse } from "./responses.js";
 
@@ -16,32 +11,31 @@ const MOST_STORED_BYTES = 32 << 20;
 const ENTRY_BYTES = 1024;
 const WITH_STATEMENTS = ["execute", "batch", "sequence"];
 
-interface WholeTransaction {
-  readonly calls: readonly Call[];
-  /** Of the stream after them. */
-  readonly past: Past;
+interface Whole {
+  readonly queries: readonly Query[];
+  readonly run: WholeTransaction;
 }
 
 export class Stream {
-  readonly #session: Session;
+  readonly #session: StreamSession;
   readonly #stored = new Map<number, string>();
   #storedBytes = 0;
   /** How many bytes of rows the answer to the current pipeline may still get. */
   #leftBytes = 0;
-  #past: Past;
-  /** Called before a statement that may open a transaction. */
-  onBegin: () => void = () => {};
   isClosed = false;
 
-  constructor(session: Session, hasInserted = false) {
+  constructor(session: StreamSession) {
     this.#session = session;
-    this.#past = { ...NO_PAST, hasInserted };
   }
 
-  /** Null in a transaction. */
-  get idleState(): IdleState | null {
-    const { isAutocommit, settings } = this.#session;
-    return isAutocommit ? { settings, hasInserted: this.#past.hasInserted } : null;
+  /** Called before a statement that may open a transaction. */
+  set onBegin(listener: () => void) {
+    this.#session.onBegin = listener;
+  }
+
+  /** Null if the stream cannot be made again from its baton. */
+  get idleState(): string | null {
+    return this.#session.idleState;
   }
 
   get hasStoredSql(): boolean {
@@ -56,7 +50,7 @@ export class Stream {
     this.#leftBytes = mostBytes;
     const results: (StreamResponse | SqlError)[] = [];
     const wasAutocommit = this.#session.isAutocommit;
-    this.#past = { ...this.#past, awaitsWrite: false };
+    this.#session.beginPipeline();
     for (const request of requests) {
       try {
         if (this.isClosed) throw new SqlError("STREAM_CLOSED", "the stream is closed");
@@ -82,10 +76,10 @@ export class Stream {
 
   /** Fails a call that has begun something for the next one. Clients ignore the result of `close` itself. */
   #refuseUnfinished(results: (StreamResponse | SqlError)[]): void {
-    const { isAutocommit } = this.#session;
-    if ((isAutocommit && !this.#past.awaitsWrite) || results.some(errorIn)) return;
+    const refusal = this.#session.unfinished();
+    if (refusal === null || results.some(errorIn)) return;
     const last = results.findLastIndex((result) => "type" in result && WITH_STATEMENTS.includes(result.type));
-    results[last] = isAutocommit ? pragmaWouldEnd() : transactionWouldEnd();
+    results[last] = refusal;
   }
 
   async #answer(request: StreamRequest): Promise<StreamResponse> {
@@ -101,11 +95,11 @@ export class Stream {
       case "batch":
         return { type, outcomes: await this.#batch(request.steps) };
       case "sequence":
-        for (const sql of splitScript(this.#textOf(request.sql)))
-          orThrow(await this.#execute({ ...NO_ARGUMENTS, sql, wantsRows: false }));
+        for (const part of this.#session.script(this.#textOf(request.sql), this.#leftBytes))
+          orThrow(await part);
         return { type };
       case "describe":
-        return this.#describe(this.#statementOf(request.sql));
+        return { type, description: await this.#session.describe(this.#textOf(request.sql)) };
       case "store_sql":
         this.#store(request.id, request.sql);
         return { type };
@@ -132,29 +126,17 @@ export class Stream {
     throw new SqlError("SQL_NOT_FOUND", `the stream has no SQL text with the id ${source}`);
   }
 
-  #statementOf(source: SqlSource): Statement {
-    return statementOf(this.#textOf(source));
+  #queryOf(stmt: Stmt): Query {
+    return { ...stmt, sql: this.#textOf(stmt.sql) };
   }
 
-  async #describe(statement: Statement): Promise<StreamResponse> {
-    const runs = isRunnable(statement);
-    const description = {
-      parameters: runs ? statement.names : [],
-      columns: runs ? orThrow(await this.#session.describe(statement)) : [],
-      isExplain: runs && /^EXPLAIN\b/i.test(statement.sql),
-      isReadOnly: !runs || statement.kind === "read",
-    };
-    return { type: "describe", description };
+  #kindOf({ stmt }: BatchStep): string {
+    return this.#session.kindOf(this.#textOf(stmt.sql));
   }
 
   async #execute(stmt: Stmt): Promise<Outcome> {
-    const statement = orError(() => this.#statementOf(stmt.sql));
-    if (statement instanceof SqlError) return statement;
-    const past = orError(() => pastAfter(this.#past, statement, this.#session.isAutocommit));
-    if (past instanceof SqlError) return past;
-    this.#past = past;
-    if (statement.kind === "begin" || statement.kind === "savepoint") this.onBegin();
-    return this.#counted(await this.#session.execute(statement, stmt, this.#leftBytes), stmt);
+    const running = orError(() => this.#session.execute(this.#queryOf(stmt), this.#leftBytes));
+    return running instanceof SqlError ? running : this.#counted(await running, stmt);
   }
 
   #counted(outcome: Outcome, { wantsRows }: Stmt): Outcome {
@@ -175,8 +157,7 @@ export class Stream {
       const whole = this.#session.isAutocommit ? orError(() => this.#wholeTransaction(steps, first)) : null;
       // A step that has an error by itself gets it when its turn comes.
       if (whole === null || whole instanceof SqlError) outcomes.push(await this.#execute(stmt));
-      else
-        for (const outcome of await this.#executeWhole(whole, steps.slice(first + 1))) outcomes.push(outcome);
+      else for (const outcome of await this.#executeWhole(whole)) outcomes.push(outcome);
     }
     return outcomes;
   }
@@ -202,56 +183,37 @@ export class Stream {
    * Clients write a transaction as `BEGIN`, its statements and `COMMIT`, each if the step before has succeeded, and
    * `ROLLBACK` if the commit has not. Returns those statements if such steps begin at `first`.
    */
-  #wholeTransaction(steps: readonly BatchStep[], first: number): WholeTransaction | null {
-    const begin = this.#statementOf(steps[first]!.stmt.sql);
-    if (begin.kind !== "begin") return null;
-    const calls: Call[] = [];
-    let past = pastAfter(this.#past, begin, true);
+  #wholeTransaction(steps: readonly BatchStep[], first: number): Whole | null {
+    if (this.#kindOf(steps[first]!) !== "begin") return null;
+    const queries: Query[] = [];
     for (let at = first + 1; isAfterSuccessOf(steps[at]?.condition, at - 1); at += 1) {
-      const { stmt } = steps[at]!;
-      const statement = this.#statementOf(stmt.sql);
-      if (statement.kind === "commit") {
+      if (this.#kindOf(steps[at]!) === "commit") {
         const last = steps[at + 1];
         const isOtherwise = last?.condition?.type === "not" && isAfterSuccessOf(last.condition.condition, at);
-        return isOtherwise && this.#statementOf(last!.stmt.sql).kind === "rollback" ? { calls, past } : null;
+        if (!isOtherwise || this.#kindOf(last!) !== "rollback") return null;
+        const run = this.#session.whole(this.#textOf(steps[first]!.stmt.sql), queries);
+        return run === null ? null : { queries, run };
       }
-      if (!isRunnable(statement) || (begin.isReadOnly && statement.kind !== "read")) return null;
-      past = pastAfter(past, statement, false);
-      calls.push({ statement, values: valuesFor(statement, stmt) });
+      queries.push(this.#queryOf(steps[at]!.stmt));
     }
     return null;
   }
 
-  /** The outcomes of all its steps, from `BEGIN` to `ROLLBACK`. `steps` begin with those of the calls. */
-  async #executeWhole(
-    { calls, past }: WholeTransaction,
-    steps: readonly BatchStep[],
-  ): Promise<(Outcome | null)[]> {
-    this.#past = past;
-    const found = await this.#session.executeAll(calls, this.#leftBytes);
+  /** The outcomes of all its steps, from `BEGIN` to `ROLLBACK`. */
+  async #executeWhole({ queries, run }: Whole): Promise<(Outcome | null)[]> {
+    const found = await run(this.#leftBytes);
     const ran =
       found instanceof SqlError
         ? [found]
-        : [NO_RESULT, ...found.map((one, i) => this.#counted(one, steps[i]!.stmt))];
+        : [
+            NO_RESULT,
+            ...found.map((one, i) => (one instanceof SqlError ? one : this.#counted(one, queries[i]!))),
+          ];
     if (!(ran.at(-1) instanceof SqlError)) return [...ran, NO_RESULT, null];
-    return [...ran, ...Array<null>(calls.length + 2 - ran.length).fill(null), NO_RESULT];
+    return [...ran, ...Array<null>(queries.length + 2 - ran.length).fill(null), NO_RESULT];
   }
 }
 
 function isAfterSuccessOf(condition: Condition | null | undefined, step: number): boolean {
   return condition?.type === "ok" && condition.step === step;
-}
-
-function orThrow<T>(outcome: T | SqlError): T {
-  if (outcome instanceof SqlError) throw outcome;
-  return outcome;
-}
-
-function orError<T>(make: () => T): T | SqlError {
-  try {
-    return make();
-  } catch (error) {
-    if (error instanceof SqlError) return error;
-    throw error;
-  }
 }

@@ -55,6 +55,10 @@ export class Access {
     return this.replica.withState(() => this.#state.commits);
   }
 
+  get position(): number {
+    return this.commits;
+  }
+
   /** Calls `work` once the connection is free for `owner`. It must end the trial of another owner. */
   async use<T>(owner: object | null, work: (state: DatabaseState) => T): Promise<T> {
     const { replica } = this;

@@ -1,101 +1,25 @@
-// Gets tried transactions into the log: waits for the write lock, proposes their entry, and says if it was skipped.
-import { AsyncLocalStorage } from "node:async_hooks";
-import { waitUntil } from "../../../library/api/waiting.js";
+// Gets tried transactions into the log: proposes their entry, and says if it was skipped.
 import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
 import type { TrialEffect } from "../machine/database-state.js";
 import { type Entry, encodeEntry } from "../machine/entry.js";
-import { busy, type SqlError } from "../statements/sql-error.js";
+import { busy } from "../statements/sql-error.js";
 import type { Access } from "./access.js";
 import { NO_MAJORITY } from "./doubt.js";
 import { membersWithOtherSqlite, tryOnOtherVersions } from "./mixed-versions.js";
 import { checkRoom } from "./room.js";
-import { WriteLock } from "./write-lock.js";
+import { WriteGate } from "./write-gate.js";
 
-/** Of one exclusive work. */
-const MOST_RUNS = 3;
-
-/** Work during which no other replica may write. */
-interface Exclusion {
-  /** The `commits` that the state has unless another replica has written. */
-  expected: number;
-  /** Whether one of its writes may have taken effect. */
-  mayHaveWritten: boolean;
-}
-
-export class Committer {
+export class Committer extends WriteGate {
   readonly #access: Access;
-  readonly #timeoutMs: number;
-  readonly lock: WriteLock;
-  /** The grant of the lock after which this replica has caught up. */
-  #caughtUpGrant = 0;
-  /** Counts the calls of `mark`. */
-  #marks = 0;
-  /** The state here has everything that was committed before this mark. */
-  #freshMark = 0;
-  #exclusion: Exclusion | null = null;
-  /** Tells a call from within the exclusive work, which would otherwise wait for its own end. */
-  readonly #within = new AsyncLocalStorage<Exclusion>();
-  /** Settles when the last exclusive work has ended. */
-  #lastExclusive: Promise<unknown> = Promise.resolve();
 
   constructor(access: Access, timeoutMs: number) {
+    super(access, timeoutMs);
     this.#access = access;
-    this.#timeoutMs = timeoutMs;
-    this.lock = new WriteLock(access.replica, timeoutMs);
-  }
-
-  /** Until when a write that arrives now may wait. */
-  deadline(): number {
-    return this.#access.replica.clock.now() + this.#timeoutMs;
-  }
-
-  timedOut(): SqlError {
-    if (this.#access.replica.areStatesDivided) return busy(NO_MAJORITY);
-    const reason = this.#access.replica.explain() || ": other transactions have kept the write lock";
-    return busy(`the database is locked, and nothing was written within ${this.#timeoutMs} ms${reason}`);
-  }
-
-  /** Resolves with true once a trial is likely to count, or with false at the deadline. Call `lock.need` first. */
-  async untilReady(deadline: number): Promise<boolean> {
-    const { replica } = this.#access;
-    const { lock } = this;
-    const isReady = (): boolean =>
-      (lock.isHeld && replica.isTimeReady) || this.#access.refusalOfWitness !== null;
-    if (!isReady()) await waitUntil(replica, isReady, { at: deadline });
-    replica.checkOpen();
-    const refusal = this.#access.refusalOfWitness;
-    if (refusal !== null) throw refusal;
-    if (replica.clock.now() >= deadline) return false;
-    const { grants } = lock;
-    if (this.#caughtUpGrant !== grants) await this.#refreshing(this.#access.catchUp());
-    this.#caughtUpGrant = grants;
-    if (this.#exclusion !== null) await lock.reserve();
-    return true;
-  }
-
-  /** Notes the present moment, for `catchUpTo`. */
-  mark(): number {
-    this.#marks += 1;
-    return this.#marks;
-  }
-
-  /** Resolves when this replica has every transaction that was committed before the `mark`. */
-  async catchUpTo(mark: number): Promise<void> {
-    if (mark > this.#freshMark) await this.#refreshing(this.#access.catchUp());
-  }
-
-  /** For a read or a command that has just begun. Either ends only when all that came before it is applied here. */
-  async #refreshing<T>(call: Promise<T>): Promise<T> {
-    const mark = this.#marks;
-    const result = await call;
-    this.#freshMark = Math.max(this.#freshMark, mark);
-    return result;
   }
 
   /** Resolves with false if the entry must be tried again. Its trial has taken `costMs`. */
   async propose(entry: Entry, { digest, roomBytes }: TrialEffect, costMs: number): Promise<boolean> {
-    const exclusion = this.#exclusion;
-    if (exclusion !== null && entry.base !== exclusion.expected) throw overtaken();
+    const exclusion = this.exclusionFor(entry);
     // The others may skip what this replica applies, and their state may be the one that is kept.
     if (this.#access.replica.areStatesDivided) {
       if (await this.#access.doubt.untilMajority(this.deadline())) return false;
@@ -109,66 +33,14 @@ export class Committer {
       if (exclusion !== null && error instanceof OutcomeUnknown) exclusion.mayHaveWritten = true;
       throw error;
     };
-    const isApplied = await this.#refreshing(this.#access.replica.propose(bytes)).catch(noteUnknown);
+    const isApplied = await this.refreshing(this.#access.replica.propose(bytes)).catch(noteUnknown);
     if (this.#access.doubt.isOpen) await this.#access.doubt.untilConfirmed().catch(noteUnknown);
     // The lock may have expired during a long trial, and would do so again.
     this.lock.expect(isApplied ? 0 : costMs);
     if (exclusion !== null && isApplied) {
-      exclusion.expected += entry.transactions.length;
+      exclusion.expected = entry.base + entry.transactions.length;
       exclusion.mayHaveWritten = true;
     }
     return isApplied;
   }
-
-  /** As `ReplicatedDatabase` says. `turn` is that of `Writers`. */
-  exclusively<T>(work: () => T | PromiseLike<T>, turn: () => Promise<() => void>): Promise<T> {
-    if (this.#within.getStore() === this.#exclusion) return Promise.resolve().then(work);
-    const run = async (): Promise<T> => {
-      for (let runs = 1; ; runs += 1) {
-        const done = this.lock.need();
-        const exclusion: Exclusion = { expected: 0, mayHaveWritten: false };
-        try {
-          await this.#begin(exclusion, turn);
-          // Some migrators return their error.
-          const result = await this.#within.run(exclusion, work);
-          if (!this.#wasInVain(exclusion)) return result;
-          if (runs === MOST_RUNS) throw overtaken();
-        } catch (error) {
-          if (runs === MOST_RUNS || !this.#wasInVain(exclusion)) throw error;
-        } finally {
-          // On older versions of Node.js, it slows down every promise.
-          this.#within.disable();
-          this.#exclusion = null;
-          done();
-        }
-      }
-    };
-    const result = this.#lastExclusive.then(run, run);
-    this.#lastExclusive = result;
-    return result;
-  }
-
-  async #begin(exclusion: Exclusion, turn: () => Promise<() => void>): Promise<void> {
-    const endTurn = await turn();
-    try {
-      exclusion.expected = this.#access.commits;
-      this.#exclusion = exclusion;
-      await this.lock.reserve();
-    } finally {
-      endTurn();
-    }
-  }
-
-  /** Whether another replica has written during the work, which has itself had no effect. */
-  #wasInVain(exclusion: Exclusion): boolean {
-    const access = this.#access;
-    if (this.#exclusion !== exclusion || exclusion.mayHaveWritten || !access.replica.isReadable) return false;
-    return access.commits !== exclusion.expected;
-  }
-}
-
-function overtaken(): SqlError {
-  return busy(
-    "another replica has written during exclusively(), because this one has lost the write lock: run it again",
-  );
 }

@@ -4,8 +4,8 @@
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
-import type { DatabaseReplica } from "./access.js";
 import { Reservation } from "./reservation.js";
+import type { SomeReplica } from "./some-replica.js";
 
 /** `keepWanted` is `keep` from a holder that already knows that others wait. */
 export const Wish = { acquire: 0, keep: 1, keepWanted: 2, release: 3 } as const;
@@ -40,7 +40,7 @@ interface Asker extends LockRequest {
 }
 
 export class LockKeeper {
-  readonly #replica: DatabaseReplica;
+  readonly #replica: SomeReplica;
   /** The term that all of this belongs to; 0 while this replica does not lead. */
   #ballot = 0;
   #graceUntil = 0;
@@ -50,7 +50,7 @@ export class LockKeeper {
   readonly #reservation: Reservation;
   #timer: unknown;
 
-  constructor(replica: DatabaseReplica) {
+  constructor(replica: SomeReplica) {
     this.#replica = replica;
     this.#reservation = new Reservation(replica, () => this.#review());
     replica.waiters.observe(() => this.#followTerm());

@@ -3,7 +3,7 @@
 // Otherwise the rest would be committed one by one.
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Outcome } from "../machine/results.js";
-import { busy, SqlError } from "../statements/sql-error.js";
+import { busy, idleForTooLong, SqlError } from "../statements/sql-error.js";
 import type { Call, Client, Settings } from "./call.js";
 import { type Sessions, sqlErrorOf } from "./sessions.js";
 import { Transaction } from "./transaction.js";
@@ -110,8 +110,7 @@ export class OpenTransaction {
     const { clock } = access.replica;
     if (this.#failure !== null) return;
     this.#timer = clock.at(clock.now() + idleTransactionMs, () => {
-      const reason = `the transaction was rolled back after ${idleTransactionMs} ms without a statement: let it wait for no write outside it, and for no slow work; or raise idleTransactionMs`;
-      if (access.replica.isOpen) this.end(busy(reason));
+      if (access.replica.isOpen) this.end(idleForTooLong(idleTransactionMs));
     });
   }
 }

@@ -5,7 +5,7 @@ import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { inTime } from "../../../base/wait.js";
 import { isBusy } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
-import type { DatabaseReplica } from "./access.js";
+import type { SomeReplica } from "./some-replica.js";
 
 /** Time is counted in ticks, so that it stands still while this replica applies the migration itself. */
 const TICK_MS = 250;
@@ -13,7 +13,7 @@ const TICK_MS = 250;
 const ANSWER_MS = 100;
 
 /** Asks all members to keep the lock for this replica for `ms`; 0 ends that. */
-export async function announceReservation(replica: DatabaseReplica, ms: number): Promise<void> {
+export async function announceReservation(replica: SomeReplica, ms: number): Promise<void> {
   const { id, connected } = replica.status();
   const writer = ByteWriter.forShort();
   writer.varint(id);
@@ -28,13 +28,13 @@ export async function announceReservation(replica: DatabaseReplica, ms: number):
 
 /** What one member has been asked last. */
 export class Reservation {
-  readonly #replica: DatabaseReplica;
+  readonly #replica: SomeReplica;
   readonly #onChange: () => void;
   #timer: unknown;
   /** Nobody else is granted the lock; 0 if anybody is. */
   owner = 0;
 
-  constructor(replica: DatabaseReplica, onChange: () => void) {
+  constructor(replica: SomeReplica, onChange: () => void) {
     this.#replica = replica;
     this.#onChange = onChange;
     replica.answerQuestions(async (question) => {

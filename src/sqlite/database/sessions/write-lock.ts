@@ -4,9 +4,9 @@ import { allKnow } from "../../../base/protocol-versions.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { isBusy } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
-import type { DatabaseReplica } from "./access.js";
 import { Answer, encodeLockRequest, Wish } from "./lock-keeper.js";
 import { announceReservation } from "./reservation.js";
+import type { SomeReplica } from "./some-replica.js";
 
 /** A replica that dies with the lock holds up the others for little more than this. */
 const LEASE_MS = 1000;
@@ -20,7 +20,7 @@ const RESERVED_SHARE = 0.8;
 const RENEWAL_MS = 250;
 
 export class WriteLock {
-  readonly #replica: DatabaseReplica;
+  readonly #replica: SomeReplica;
   /** How many need it, now or as soon as they get it. */
   #users = 0;
   #wasUsed = false;
@@ -37,7 +37,7 @@ export class WriteLock {
   /** Counts the times that it was granted. Others may have written in between. */
   grants = 0;
 
-  constructor(replica: DatabaseReplica, busyTimeoutMs: number) {
+  constructor(replica: SomeReplica, busyTimeoutMs: number) {
     this.#reservedMs = RESERVED_SHARE * busyTimeoutMs;
     this.#replica = replica;
   }

@@ -71,6 +71,12 @@ export function clientHasGone(): SqlError {
   return busy("the client has given up this request");
 }
 
+export function idleForTooLong(ms: number): SqlError {
+  return busy(
+    `the transaction was rolled back after ${ms} ms without a statement: let it wait for no write outside it, and for no slow work; or raise idleTransactionMs`,
+  );
+}
+
 export function tooBig(reason: string): SqlError {
   return new SqlError("SQLITE_TOOBIG", reason);
 }
@@ -81,4 +87,18 @@ export function foreignKeyFailed(): SqlError {
     "FOREIGN KEY constraint failed",
     numberOf("SQLITE_CONSTRAINT_FOREIGNKEY"),
   );
+}
+
+export function orThrow<T>(outcome: T | SqlError): T {
+  if (outcome instanceof SqlError) throw outcome;
+  return outcome;
+}
+
+export function orError<T>(make: () => T): T | SqlError {
+  try {
+    return make();
+  } catch (error) {
+    if (error instanceof SqlError) return error;
+    throw error;
+  }
 }

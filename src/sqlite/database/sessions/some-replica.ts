@@ -1,0 +1,31 @@
+// A replica of either form of the database, for the code that both share.
+import type { Replica } from "../../../library/replica/replica.js";
+
+type Whole = Replica<never, boolean, never, never>;
+
+/** It has nothing that depends on the type of the commands. */
+export interface SomeReplica
+  extends Pick<
+    Whole,
+    | "answerQuestions"
+    | "areStatesDivided"
+    | "askLeader"
+    | "askMember"
+    | "catchUp"
+    | "checkOpen"
+    | "clock"
+    | "explain"
+    | "hasMachine"
+    | "isOpen"
+    | "isReadable"
+    | "isTimeReady"
+    | "leader"
+    | "leadingBallot"
+    | "report"
+    | "roster"
+    | "status"
+    | "waiters"
+  > {
+  readonly options: Pick<Whole["options"], "id" | "randomHex">;
+  readonly machine: object;
+}
