@@ -5,6 +5,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { build } from "esbuild";
+import { embedEngine } from "./embed-engine.js";
 import { licencesOf } from "./licences.js";
 
 const folder = process.argv[2];
@@ -99,7 +100,11 @@ if (wanted.size > 0) {
     );
   }
   const ofProgram = [...wanted.keys()].filter((specifier) => !ofLibrary.has(specifier));
-  const inputs = await Promise.all([bundleAll([...ofLibrary], ""), bundleAll(ofProgram, REQUIRE)]);
+  const inputs = await Promise.all([
+    bundleAll([...ofLibrary], ""),
+    bundleAll(ofProgram, REQUIRE),
+    embedEngine(source),
+  ]);
   rmSync(entries, { recursive: true });
   writeFileSync(join(target, "package.json"), JSON.stringify(MANIFEST));
   const opening = "The files beside this one contain other packages, under these licences.";

@@ -29,6 +29,7 @@ export const LAYOUT: Layout = {
     "src/testing": inSource("objects library playground paxos base"),
     "src/objects": inSource("sqlite library paxos base"),
     "src/drizzle": inSource("sqlite library base"),
+    "src/database": inSource("sqlite library base"),
     "src/sqlite": inSource("library base"),
     "src/client": inSource("transport base"),
     "src/index.ts": inSource("library transport/tls base"),
@@ -45,7 +46,7 @@ export const LAYOUT: Layout = {
   },
   order: {
     src: words(
-      "cli server testing objects drizzle sqlite client index.ts library playground transport paxos base",
+      "cli server testing objects drizzle database sqlite client index.ts library playground transport paxos base",
     ),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
@@ -54,6 +55,7 @@ export const LAYOUT: Layout = {
     "src/objects/shards": words(
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
+    "src/database": words("sessions threads engine pages"),
     "src/sqlite/database": words("hrana sessions machine statements"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),

@@ -57,7 +57,16 @@ test("the library calls no process a member", () => {
     "genesis names a disk for every member",
     "no member gets a second, empty folder",
   ];
-  const paths = sourcesIn("library", "sqlite", "drizzle", "objects", "testing", "paxos", "transport");
+  const paths = sourcesIn(
+    "library",
+    "sqlite",
+    "database",
+    "drizzle",
+    "objects",
+    "testing",
+    "paxos",
+    "transport",
+  );
   const wrong = /\b(this|another|other|all|every|each|no) members?\b/;
   assert.deepEqual(linesWith(wrong, paths, ofTheList), []);
 });

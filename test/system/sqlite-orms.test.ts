@@ -1,4 +1,4 @@
-// `createDatabase` with the real ORMs and their tools: the guide as three processes, and the programs of test/orms/.
+// Both databases with the real ORMs and their tools: the guide as three processes, and the programs of test/orms/.
 import assert from "node:assert/strict";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,15 +31,16 @@ for (const command of [
   "kysely.js",
   "prisma.js",
 ]) {
-  test(`test/orms/programs/${command}`, async (t) => {
-    const { project, run } = await projectOf(t);
-    cpSync(join(ROOT, "test/orms/programs"), project.folder, { recursive: true });
-    for (const name of ["replicas.js", "libsql.js"])
-      project.write(name, readText(`test/orms/programs/${name}`));
-    if (command === "prisma.js")
-      await run(OFFLINE, process.execPath, "node_modules/prisma/build/index.js", "generate");
-    await run({}, process.execPath, ...command.split(" "));
-  });
+  for (const opener of ["openDatabase", "createDatabase"])
+    test(`test/orms/programs/${command} on ${opener}`, async (t) => {
+      const { project, run } = await projectOf(t);
+      cpSync(join(ROOT, "test/orms/programs"), project.folder, { recursive: true });
+      for (const name of ["replicas.js", "libsql.js"])
+        project.write(name, readText(`test/orms/programs/${name}`));
+      if (command === "prisma.js")
+        await run(OFFLINE, process.execPath, "node_modules/prisma/build/index.js", "generate");
+      await run({ OPENER: opener }, process.execPath, ...command.split(" "));
+    });
 }
 
 test("the README's database and objects compile, and print what their comments say", async (t) => {

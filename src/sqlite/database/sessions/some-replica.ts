@@ -25,6 +25,7 @@ export interface SomeReplica
     | "roster"
     | "status"
     | "waiters"
+    | "wallNow"
   > {
   readonly options: Pick<Whole["options"], "id" | "randomHex">;
   readonly machine: object;

@@ -1,0 +1,28 @@
+// Writes the two modules of `synod/database` that have no source: SQLite's binary, and the program of its workers. Both
+// are texts in JavaScript, so they get into the CommonJS copy and into users' bundles like any other module.
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { build } from "esbuild";
+
+const BINARY = "node_modules/@sqlite.org/sqlite-wasm/dist/sqlite3.wasm";
+
+/** `source` is the compiled `src`. Returns the files of other packages that have gone into it. */
+export async function embedEngine(source) {
+  const folder = join(source, "database");
+  if (!existsSync(folder)) return [];
+  const embed = (path, name, text) =>
+    writeFileSync(join(folder, path), `export const ${name} = ${JSON.stringify(text)};\n`);
+  embed("engine/binary.js", "SQLITE_BASE64", readFileSync(BINARY, "base64"));
+  const { outputFiles } = await build({
+    absWorkingDir: resolve(source),
+    entryPoints: ["database/threads/worker.js"],
+    bundle: true,
+    format: "iife",
+    platform: "node",
+    target: "node20.19",
+    logLevel: "warning",
+    write: false,
+  });
+  embed("threads/worker-source.js", "WORKER_SOURCE", outputFiles[0].text);
+  return [BINARY];
+}

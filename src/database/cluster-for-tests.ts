@@ -1,0 +1,59 @@
+// The sessions of `openDatabase` on replicas in virtual time.
+import { PageCluster, type PageLife } from "../../test/support/page-cluster.js";
+import { Random } from "../base/random.js";
+import { TestClient } from "../sqlite/database/client-for-tests.js";
+import { HranaService } from "../sqlite/database/hrana/service.js";
+import { PAGE_SIZES } from "./pages/sizes.js";
+import { Sessions } from "./sessions/sessions.js";
+import { SimulatedThreads } from "./threads/threads-for-tests.js";
+
+export const TIMEOUTS = { busyTimeoutMs: 15_000, idleTransactionMs: 5000, statementTimeoutMs: 100 };
+export const ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";
+
+/** A query for the numbers from 1 to `count`, in the column `i`. */
+export function numbers(count: number): string {
+  return `(WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < ${count}) SELECT i FROM n)`;
+}
+
+export interface SqlReplica {
+  readonly id: number;
+  readonly client: TestClient;
+  readonly sessions: Sessions;
+  readonly threads: SimulatedThreads;
+  exclusively<T>(work: (client: TestClient) => Promise<T>): Promise<T>;
+}
+
+function clientOf(service: Pick<HranaService, "answer">): TestClient {
+  return new TestClient((path, body, gone) => service.answer("POST", path, body, gone));
+}
+
+function assemble({ id, replica, pages }: PageLife): SqlReplica {
+  const threads = new SimulatedThreads({
+    clock: replica.clock,
+    random: new Random(id),
+    pages,
+    sizes: PAGE_SIZES,
+  });
+  const sessions = new Sessions(replica, pages, threads, TIMEOUTS);
+  const client = clientOf(
+    new HranaService(sessions.backend("program"), { maxAnswerBytes: 1 << 20, maxStreams: 20_000 }),
+  );
+  return {
+    id,
+    client,
+    sessions,
+    threads,
+    exclusively: (work) => sessions.exclusively((shared) => work(clientOf(shared))),
+  };
+}
+
+/** Of three replicas, `work` gets a follower and the leader. */
+export function onCluster(
+  work: (follower: SqlReplica, leader: SqlReplica, cluster: PageCluster) => Promise<void>,
+): Promise<void> {
+  const replicas = new Map<number, SqlReplica>();
+  const cluster = new PageCluster({ onStart: (life) => replicas.set(life.id, assemble(life)) });
+  return cluster.run(() =>
+    work(replicas.get((cluster.leader % 3) + 1)!, replicas.get(cluster.leader)!, cluster),
+  );
+}

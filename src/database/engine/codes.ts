@@ -1,0 +1,44 @@
+// SQLite's result codes, and the errors that they become.
+import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+
+export const Code = {
+  OK: 0,
+  ERROR: 1,
+  INTERNAL: 2,
+  PERM: 3,
+  ABORT: 4,
+  BUSY: 5,
+  LOCKED: 6,
+  NOMEM: 7,
+  READONLY: 8,
+  INTERRUPT: 9,
+  IOERR: 10,
+  CORRUPT: 11,
+  NOTFOUND: 12,
+  FULL: 13,
+  CANTOPEN: 14,
+  SCHEMA: 17,
+  TOOBIG: 18,
+  CONSTRAINT: 19,
+  MISMATCH: 20,
+  MISUSE: 21,
+  AUTH: 23,
+  RANGE: 25,
+  NOTADB: 26,
+  ROW: 100,
+  DONE: 101,
+  IOERR_SHORT_READ: 522,
+} as const;
+
+const NAMES = new Map<number, string>(Object.entries(Code).map(([name, code]) => [code, `SQLITE_${name}`]));
+/** SQLite repeats names and values in its messages, however long they are. */
+const LONGEST_MESSAGE = 2000;
+
+/** `code` may be an extended one. */
+export function sqliteError(code: number, message: string): SqlError {
+  return new SqlError(NAMES.get(code % 256) ?? "SQLITE_ERROR", message.slice(0, LONGEST_MESSAGE), code);
+}
+
+export function outOfMemory(): SqlError {
+  return sqliteError(Code.NOMEM, "out of memory");
+}

@@ -1,0 +1,344 @@
+// A connection that runs the statements of clients. It serves one stream after another, so `lend` gives it each one's
+// view and values. Rule: a client can see nothing that an earlier one has left behind.
+import { assert } from "../../base/assert.js";
+import type { StoredValue } from "../../sqlite/connection.js";
+import type { Query } from "../../sqlite/database/hrana/backend.js";
+import type { Description } from "../../sqlite/database/hrana/responses.js";
+import { answerTooBig, bytesOf, NO_RESULT, type Result } from "../../sqlite/database/machine/results.js";
+import { valuesFor } from "../../sqlite/database/statements/parameters.js";
+import { orError, orThrow, refused, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { ALLOW, DENY, Facts, PRAGMAS_THAT_ANSWER } from "./authorizer.js";
+import { CarriedValues } from "./carried-values.js";
+import { Code, sqliteError } from "./codes.js";
+import { DatabaseFile } from "./database-file.js";
+import { checkDrop } from "./dropped-table.js";
+import type { Access, Counter, Engine } from "./engine.js";
+import { errorOfFile, Handle } from "./handle.js";
+import type { Prepared } from "./prepared.js";
+import { headOf, withBackticks } from "./sql-text.js";
+import { STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
+import { Draft, type View } from "./views.js";
+
+/**
+ * - `readOnly`: in a read-only transaction.
+ * - `prisma`: as in Prisma's migrator, where double quotes may enclose a text, and no transaction keeps
+ *   `PRAGMA foreign_keys` from acting.
+ */
+export type Mode = "ordinary" | "readOnly" | "prisma";
+
+export interface Conditions {
+  readonly mode: Mode;
+  /** For the rows. */
+  readonly mostBytes: number;
+  /** Asked often. An error ends the statement. */
+  interruption(): SqlError | null;
+}
+
+interface Compiled {
+  readonly prepared: Prepared;
+  readonly facts: Facts;
+}
+
+/** The client's statement that SQLite is working on. */
+interface Active {
+  readonly facts: Facts;
+  readonly conditions: Conditions;
+  /** Null while it is compiled. */
+  readonly prepared: Prepared | null;
+  /** Why we have made it fail. */
+  reason: SqlError | null;
+}
+
+/** On the main thread, no SQL text and no value is longer. */
+export const IN_PLACE_BYTES = 16 << 10;
+const IN_PLACE_PATTERN_BYTES = 50;
+const Limit = { length: 0, likePattern: 8 } as const;
+/** Between two checks for an interruption. */
+const INSTRUCTIONS = { inPlace: 100, inWorker: 2000 };
+const READS_PER_CHECK = 16;
+const MOST_CACHED = 200;
+const LONGEST_CACHED = 4096;
+
+const OF_ROWS = ["INSERT", "REPLACE", "UPDATE", "DELETE", "WITH"];
+const OF_SCHEMA = ["CREATE", "DROP", "ALTER", "VACUUM"];
+/** Others, above all pragmas, do a part of their work when they are compiled. */
+const CACHED = [...OF_ROWS, "SELECT", "VALUES", "BEGIN", "COMMIT", "ROLLBACK"];
+const QUOTED_TEXT = "should this be a string literal in single-quotes?";
+/** Some versions of `.dump` write this after `PRAGMA writable_schema`. SQLite makes the table when it needs it. */
+const OF_DUMPS = "CREATE TABLE IF NOT EXISTS SQLITE_SEQUENCE";
+
+export class Connection {
+  readonly file: DatabaseFile;
+  readonly handle: Handle;
+  readonly values: CarriedValues;
+  readonly #isInPlace: boolean;
+  readonly #cache = new Map<string, Compiled>();
+  #schemaProbe: Prepared | undefined;
+  #active: Active | null = null;
+  #reads = 0;
+  #hasHiddenState = false;
+
+  /** Throws an `SqlError`, as the methods do. */
+  constructor(engine: Engine, view: View, isInPlace: boolean) {
+    this.#isInPlace = isInPlace;
+    this.file = new DatabaseFile(view, () => this.#onRead());
+    this.handle = new Handle(engine, this.file);
+    this.values = new CarriedValues(this.handle);
+    this.handle.turn("defensive", true);
+    this.handle.turn("foreignKeys", true);
+    this.handle.setHooks(
+      {
+        authorize: (access) => this.#authorize(access),
+        mustStop: () => this.#mustStop(),
+        counter: (name) => this.#counter(name),
+      },
+      isInPlace ? INSTRUCTIONS.inPlace : INSTRUCTIONS.inWorker,
+    );
+  }
+
+  /** Whether another stream may use it next. */
+  get isReusable(): boolean {
+    const { handle } = this;
+    return handle.isAutocommit && !handle.isBroken && !handle.hasOpenedTemp && !this.#hasHiddenState;
+  }
+
+  hasTemporaryObjects(): boolean {
+    return (
+      this.handle.hasOpenedTemp && this.handle.rows("SELECT 1 FROM temp.sqlite_schema LIMIT 1").length > 0
+    );
+  }
+
+  lend(view: View, values: StreamValues): void {
+    this.file.wasLockRefused = false;
+    if (!this.handle.isAutocommit) {
+      assert(view === this.file.view, "a transaction keeps its view");
+      return;
+    }
+    this.file.view = view;
+    if (this.#schemaProbe === undefined || this.file.cachedState !== view.state) this.#refreshSchema();
+    this.values.set(values);
+  }
+
+  /** SQLite notices another schema only when a statement runs, and by then may have refused to compile it. */
+  #refreshSchema(): void {
+    const { api, db } = this.handle;
+    api.sqlite3_limit(db, Limit.length, 2 ** 31 - 1);
+    this.#schemaProbe ??= this.handle.prepare("SELECT 1 FROM main.sqlite_schema LIMIT 0");
+    const { compilations } = this.#schemaProbe;
+    this.#schemaProbe.step();
+    this.#schemaProbe.reset();
+    if (this.#schemaProbe.compilations !== compilations) this.#forgetStatements();
+    if (!this.#isInPlace) return;
+    api.sqlite3_limit(db, Limit.length, IN_PLACE_BYTES);
+    api.sqlite3_limit(db, Limit.likePattern, IN_PLACE_PATTERN_BYTES);
+  }
+
+  /** A statement that throws may have committed all the same, as `INSERT OR FAIL` does. */
+  execute(query: Query, conditions: Conditions): Result {
+    return this.#withQuotesOfSchema(query.sql, conditions, () => {
+      const cached = this.#cache.get(query.sql);
+      if (cached === undefined && headOf(query.sql, 6) === OF_DUMPS) return NO_RESULT;
+      const compiled = cached ?? this.#compile(query.sql, conditions);
+      const outcome = orError(() => this.#run(compiled, query, conditions));
+      compiled.prepared.reset();
+      this.#noteEffects(compiled.facts);
+      if (cached === undefined) this.#keep(query.sql, compiled);
+      return orThrow(outcome);
+    });
+  }
+
+  describe(sql: string, conditions: Conditions): Description {
+    const before = this.values.get();
+    const compiled = orError(() =>
+      this.#withQuotesOfSchema(sql, conditions, () => this.#compile(sql, conditions)),
+    );
+    // Compiling a pragma sets it.
+    this.values.set(before);
+    const { prepared } = orThrow(compiled);
+    const { parameters, columns, isExplain, isReadOnly } = prepared;
+    prepared.finalize();
+    return { parameters: parameters.names, columns, isExplain, isReadOnly };
+  }
+
+  close(): void {
+    this.#forgetStatements();
+    this.#schemaProbe?.finalize();
+    this.handle.close();
+  }
+
+  /**
+   * A schema that other builds of SQLite have written may have texts in double quotes. They are accepted there, but
+   * not in the client's own statement, where they are more often a misspelled column.
+   */
+  #withQuotesOfSchema<T>(sql: string, conditions: Conditions, work: () => T): T {
+    const isPrisma = conditions.mode === "prisma";
+    const strict = isPrisma ? null : orError(work);
+    const isOfQuotes =
+      strict instanceof SqlError && strict.rawCode === Code.ERROR && strict.message.endsWith(QUOTED_TEXT);
+    if (strict !== null && !isOfQuotes) return orThrow(strict);
+    this.handle.turn("doubleQuotes", true);
+    const ownError = isPrisma
+      ? null
+      : orError(() => this.#compile(withBackticks(sql), conditions).prepared.finalize());
+    const outcome = ownError instanceof SqlError ? strict! : orError(work);
+    this.handle.turn("doubleQuotes", false);
+    this.#forgetStatements();
+    return orThrow(outcome);
+  }
+
+  #compile(sql: string, conditions: Conditions): Compiled {
+    const facts = new Facts(sql);
+    const prepared = this.#forClient({ facts, conditions, prepared: null, reason: null }, () =>
+      this.handle.prepare(sql),
+    );
+    const { name = "", argument = null } = facts.pragma ?? {};
+    // It has acted already, even if the rest of the text has an error.
+    if (argument !== null && STREAM_PRAGMAS.has(name)) {
+      if (name === "foreign_keys" && conditions.mode === "prisma")
+        this.handle.turn("foreignKeys", /^(?:on|yes|true|0*[1-9]\d*)$/i.test(argument));
+      this.values.readPragma(name);
+    }
+    return { prepared: orThrow(prepared), facts };
+  }
+
+  #run({ prepared, facts }: Compiled, query: Query, conditions: Conditions): Result {
+    const substitute = facts.verb === "PRAGMA" ? this.#substituteFor(facts) : null;
+    if (substitute !== null) return this.execute({ ...query, sql: substitute }, conditions);
+    const writes = !prepared.isReadOnly && facts.verb !== "PRAGMA";
+    if (writes && conditions.mode === "readOnly")
+      throw sqliteError(Code.READONLY, "attempt to write in a read-only transaction");
+    if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)
+      checkDrop(this.handle, facts.droppedTable);
+    prepared.bind(valuesFor(prepared.parameters, query));
+    const found = this.#forClient({ facts, conditions, prepared, reason: null }, () =>
+      this.#collect(prepared, query.wantsRows, conditions.mostBytes),
+    );
+    if (prepared.isRunning && !prepared.isReadOnly) this.#undo(prepared);
+    const changesRows = writes && OF_ROWS.includes(facts.verb);
+    const { values } = this;
+    values.hasCounted ||= changesRows;
+    if (!(found instanceof SqlError && found.rawCode === Code.AUTH)) {
+      values.hasWritten ||= writes;
+      values.hasInserted ||= changesRows && facts.inserts;
+    }
+    const { rows, bytes } = orThrow(found);
+    return {
+      columns: prepared.columns,
+      rows,
+      bytes,
+      changes: changesRows ? Number(values.counter("changes")) : 0,
+      rowid: changesRows ? values.counter("last_insert_rowid") : null,
+    };
+  }
+
+  #collect(prepared: Prepared, wantsRows: boolean, mostBytes: number): Pick<Result, "rows" | "bytes"> {
+    const rows: StoredValue[][] = [];
+    let bytes = 0;
+    while (prepared.step()) {
+      if (!wantsRows) continue;
+      const row = prepared.row(mostBytes - bytes);
+      bytes += bytesOf(row);
+      if (bytes > mostBytes) throw answerTooBig();
+      rows.push(row);
+    }
+    return { rows, bytes };
+  }
+
+  /** For a write whose rows we cannot take. A reset would commit it. */
+  #undo(prepared: Prepared): void {
+    this.handle.api.sqlite3_interrupt(this.handle.db);
+    assert(orError(() => prepared.step()) instanceof SqlError, "an interrupted write fails");
+  }
+
+  /** The statement that answers a pragma in its place, if any. */
+  #substituteFor({ pragma }: Facts): string | null {
+    if (pragma === null) return null;
+    if (pragma.argument !== null)
+      return PRAGMAS_THAT_ANSWER.has(pragma.name) ? `PRAGMA ${pragma.name}` : null;
+    // This build lacks it.
+    if (pragma.name === "encoding") return "SELECT 'UTF-8' AS encoding";
+    if (pragma.name !== "data_version") return null;
+    try {
+      // SQLite's own number can only be compared on one connection.
+      return `SELECT ${this.file.changeCounter()} AS data_version`;
+    } catch (thrown) {
+      throw errorOfFile(thrown);
+    }
+  }
+
+  #noteEffects({ verb, tables, configuresVirtualTable }: Facts): void {
+    const { view } = this.file;
+    const changesSchema = OF_SCHEMA.includes(verb);
+    this.#hasHiddenState ||= configuresVirtualTable;
+    if (changesSchema) this.#forgetStatements();
+    if (!(view instanceof Draft)) return;
+    if (changesSchema) view.tables = null;
+    for (const table of tables) view.tables?.add(table);
+  }
+
+  #keep(sql: string, compiled: Compiled): void {
+    if (!CACHED.includes(compiled.facts.verb) || sql.length > LONGEST_CACHED) {
+      compiled.prepared.finalize();
+      return;
+    }
+    if (this.#cache.size === MOST_CACHED) this.#forgetStatements();
+    this.#cache.set(sql, compiled);
+  }
+
+  #forgetStatements(): void {
+    for (const { prepared } of this.#cache.values()) prepared.finalize();
+    this.#cache.clear();
+  }
+
+  /** Only during `work` do the hooks apply: our own statements are neither refused nor interrupted. */
+  #forClient<T>(active: Active, work: () => T): T | SqlError {
+    this.#active = active;
+    const outcome = orError(work);
+    this.#active = null;
+    // An interrupted integrity_check reports that in its rows, and a write that ends regardless has taken effect.
+    const isSpoiled =
+      outcome instanceof SqlError ||
+      (active.facts.pragma?.name.endsWith("_check") === true && active.prepared !== null);
+    return isSpoiled ? (active.reason ?? outcome) : outcome;
+  }
+
+  #authorize(access: Access): number {
+    const active = this.#active;
+    if (active === null) return ALLOW;
+    const verdict = active.facts.authorize(access, {
+      isStepping: active.prepared !== null,
+      isInPlace: this.#isInPlace,
+    });
+    if (typeof verdict === "number") return verdict;
+    active.reason = verdict;
+    return DENY;
+  }
+
+  #mustStop(): boolean {
+    const active = this.#active;
+    // SQLite asks once more after a statement has committed, and would then report that as interrupted.
+    if (active === null || active.prepared?.isRunning === false) return false;
+    active.reason ??= active.conditions.interruption();
+    return active.reason !== null;
+  }
+
+  /** One instruction may read a whole table, as that of `count(*)` does. */
+  #onRead(): void {
+    this.#reads += 1;
+    if (this.#reads % READS_PER_CHECK === 0 && this.#mustStop())
+      this.handle.api.sqlite3_interrupt(this.handle.db);
+  }
+
+  #counter(name: Counter): bigint | null {
+    const active = this.#active;
+    if (
+      !active?.facts.functions.has(name) ||
+      !this.values.isOfEarlierStream(name, active.prepared!.isReadOnly)
+    )
+      return this.values.counter(name);
+    active.reason = refused(
+      `${name}() knows no write of an earlier call: use the ${name === "changes" ? "rowsAffected" : "lastInsertRowid"} of its result, or send both in one batch or transaction`,
+    );
+    return null;
+  }
+}

@@ -1,0 +1,133 @@
+// Examines a plain SQLite file: a backup, or one that a cluster is to start from. An error says what is wrong with
+// "it". Rule: what is written depends only on the file, because each replica imports it by itself.
+
+import { decodeProgress } from "../../library/machine/progress.js";
+import { quoted } from "../../sqlite/connection.js";
+import { orError, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { HELD_TABLES } from "../../sqlite/held-table.js";
+import { notingOf, toolTableOf } from "../../sqlite/tool-tables.js";
+import type { ScratchDisk } from "../pages/files/disk.js";
+import { type ByteFile, ScratchFile } from "../pages/files/scratch-file.js";
+import { PAGE_SIZES } from "../pages/sizes.js";
+import { Engine } from "./engine.js";
+import { Handle } from "./handle.js";
+import type { WasmModule } from "./wasm.js";
+
+/** `adopt` also makes it the database of a new cluster. */
+export type Inspection = "adopt" | "check";
+
+const ENCODING_AT = 56;
+const LACKING = /^(?:no such (?:function|collation|module|tokenizer)|unknown function)/;
+const HELD_COLUMNS = "format,slot,meta,progress,digest";
+
+/** Closes the file. */
+export function inspect(kind: Inspection, module: WasmModule, file: ByteFile, disk: ScratchDisk): void {
+  const engine = new Engine(module, {
+    wallNow: () => 0,
+    fillRandom: (bytes) => bytes.fill(0),
+    openScratch: () => new ScratchFile(disk, PAGE_SIZES),
+  });
+  try {
+    checkEncoding(file);
+    const handle = new Handle(engine, file);
+    handle.turn("doubleQuotes", true);
+    handle.rows("PRAGMA cell_size_check = ON");
+    if (kind === "adopt") checkUsable(handle);
+    checkIntegrity(handle);
+    if (kind === "adopt") dropHeldTable(handle);
+  } catch (error) {
+    const isDamage = error instanceof SqlError && ["SQLITE_CORRUPT", "SQLITE_NOTADB"].includes(error.code);
+    throw isDamage ? damaged(error.message) : error;
+  } finally {
+    engine.vfs.closeFiles();
+  }
+}
+
+function checkEncoding(file: ByteFile): void {
+  const encoding = Buffer.alloc(4);
+  file.read(ENCODING_AT, encoding);
+  if (![2, 3].includes(encoding.readUInt32BE())) return;
+  file.close();
+  throw new Error(
+    'its text is UTF-16: convert it with sqlite3 old.db ".dump --preserve-rowids" | sqlite3 new.db',
+  );
+}
+
+/** SQLite looks for modules, functions and collations only when it compiles a statement that needs them. */
+function checkUsable(handle: Handle): void {
+  const objects = handle.rows(
+    "SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view') ORDER BY type, rootpage",
+  );
+  for (const [type, name] of objects as [string, string][]) {
+    const lack = errorsOfUsing(handle, name).find(({ message }) => LACKING.test(message));
+    if (lack === undefined) continue;
+    throw new Error(
+      `its ${type} ${name} needs what this SQLite lacks (${lack.message}): in the file, change or drop it, or its index or trigger; fts5 replaces fts3 and fts4`,
+    );
+  }
+}
+
+function errorsOfUsing(handle: Handle, name: string): SqlError[] {
+  const table = quoted(name);
+  const columns = orError(() => handle.rows("SELECT name FROM pragma_table_info(?)", name));
+  if (columns instanceof SqlError) return [columns];
+  const names = columns.map(([column]) => quoted(String(column)));
+  const uses = [
+    `SELECT * FROM ${table} ORDER BY ${names}`,
+    `INSERT INTO ${table} DEFAULT VALUES`,
+    `UPDATE ${table} SET ${names.map((column) => `${column} = NULL`)}`,
+    `DELETE FROM ${table}`,
+  ];
+  return uses.flatMap((sql) => orError(() => handle.prepare(sql).finalize()) ?? []);
+}
+
+function checkIntegrity(handle: Handle): void {
+  // A row that violates one is no damage: a client may have used this pragma too.
+  handle.rows("PRAGMA ignore_check_constraints = ON");
+  const verdict = String(handle.rows("PRAGMA integrity_check(1)")[0]![0]);
+  if (verdict === "ok") return;
+  if (handle.rows("PRAGMA quick_check(1)")[0]![0] !== "ok") throw damaged(verdict);
+  throw new Error(
+    `an index is damaged, or was computed differently by another version of SQLite (${verdict}): run REINDEX on the file with a recent one, or use another copy`,
+  );
+}
+
+/** The table in which the other SQL forms note their slot. */
+function dropHeldTable(handle: Handle): void {
+  for (const name of Object.values(HELD_TABLES)) {
+    if (handle.rows("SELECT name FROM pragma_table_info(?)", name).join() !== HELD_COLUMNS) continue;
+    if (name === HELD_TABLES.sqliteMachine) noteMigrations(handle);
+    // SQLite drops no table whose name begins with `sqlite_`.
+    const droppable = `_${name}_dropped`;
+    handle.rows("PRAGMA writable_schema = ON");
+    handle.rows(
+      "UPDATE sqlite_schema SET name = ?1, tbl_name = ?1, sql = replace(sql, ?2, ?1) WHERE name = ?2",
+      droppable,
+      name,
+    );
+    handle.rows("PRAGMA writable_schema = RESET");
+    handle.rows(`DROP TABLE ${droppable}`);
+  }
+}
+
+/** `sqliteMachine` has run the migrations of Drizzle or Prisma itself. Without their table, they would run again. */
+function noteMigrations(handle: Handle): void {
+  const progress = handle.rows(`SELECT progress FROM ${HELD_TABLES.sqliteMachine} WHERE rowid = 1`)[0]?.[0];
+  const migrations =
+    progress instanceof Uint8Array ? (decodeProgress(progress).manifest?.migrations ?? []) : [];
+  const labels = migrations.flatMap(({ label }) => label ?? []);
+  if (labels.length === 0 || labels.length < migrations.length) return;
+  const { tool } = labels.at(-1)!;
+  const { table, definition } = toolTableOf(tool);
+  handle.rows(`DROP TABLE IF EXISTS ${table}`);
+  handle.rows(definition);
+  for (const [index, label] of labels.entries()) {
+    // Prisma takes only the order from these times.
+    const { sql, values } = notingOf({ ...label, tool }, index + 1);
+    handle.rows(sql, ...values);
+  }
+}
+
+function damaged(detail: string): Error {
+  return new Error(`it is damaged (${detail.replaceAll("\n", " ")}): use another copy, or repair it`);
+}

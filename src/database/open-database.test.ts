@@ -1,0 +1,135 @@
+// `openDatabase` with real threads and files.
+import assert from "node:assert/strict";
+import { symlinkSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { join } from "node:path";
+import { type TestContext, test } from "node:test";
+import { build } from "esbuild";
+import { ROOT } from "../../test/support/checkout.js";
+import { start } from "../../test/support/process.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
+import { until } from "../../test/support/until.js";
+import { TestClient } from "../sqlite/database/client-for-tests.js";
+import { ENDLESS } from "./cluster-for-tests.js";
+import { type DatabaseOptions, openDatabase } from "./index.js";
+
+/** One call of a function, which takes hours. */
+const STUCK = "SELECT instr(printf('%.*c', 2e7, 'a'), printf('%.*cb', 1e7, 'a'))";
+
+async function opened(t: TestContext, options: Partial<DatabaseOptions> = {}) {
+  t.after(() => database.close());
+  const dataDir = options.dataDir ?? join(scratchFolder(), "data");
+  const database = openDatabase({ ...options, dataDir });
+  await database.ready();
+  const clientWith = (signal: AbortSignal | null): TestClient =>
+    new TestClient(async (path, body) => {
+      const response = await database.fetch(`http://synod${path}`, { method: "POST", body, signal });
+      return { status: response.status, body: await response.text() };
+    });
+  return { database, dataDir, client: clientWith(null), clientWith };
+}
+
+test("slow reads delay nobody else, and close() ends them", async (t) => {
+  const { database, client } = await opened(t, { statementTimeoutMs: 600_000 });
+  const bound = await client.begin("CREATE TEMP TABLE x (a)");
+  const slow = [client.execute(STUCK), bound.execute(ENDLESS)].map((read) =>
+    assert.rejects(read, { code: "CLOSED" }),
+  );
+  await client.script("CREATE TABLE t (a); INSERT INTO t VALUES ('ab')");
+  assert.deepEqual(await client.rows("SELECT instr(a, 'b') FROM t"), [[2n]]);
+  await Promise.all([database.close(), ...slow]);
+});
+
+test("a write that is stuck in a function is ended, and the others of its group run again", async (t) => {
+  const { client } = await opened(t, { statementTimeoutMs: 2000 });
+  await client.script("CREATE TABLE t (a); INSERT INTO t VALUES (1)");
+  await Promise.all([
+    client.execute("INSERT INTO t VALUES (2)"),
+    assert.rejects(client.execute(`INSERT INTO t ${STUCK}`), { code: "SQLITE_INTERRUPT" }),
+    client.execute("INSERT INTO t VALUES (3)"),
+  ]);
+  assert.deepEqual(await client.rows("SELECT a FROM t"), [[1n], [2n], [3n]]);
+});
+
+test("a migration without a time limit raises an alarm, and ends when its client has gone", async (t) => {
+  const { database, client, clientWith } = await opened(t, { statementTimeoutMs: 300 });
+  database.on("fault", () => {});
+  await database.exclusively(async () => {
+    for (const sql of [ENDLESS, STUCK]) {
+      const gone = new AbortController();
+      const writing = clientWith(gone.signal).execute(`CREATE TABLE t AS ${sql}`);
+      await until(() => database.status().alarms.some((alarm) => alarm.includes("exclusively()")));
+      gone.abort();
+      await assert.rejects(writing, { name: "AbortError" });
+    }
+    await client.execute("CREATE TABLE t (a)");
+  });
+  assert.deepEqual(database.status().alarms, []);
+});
+
+test("a long chain of triggers fits the stack, and exhausting the memory harms only that statement", async (t) => {
+  const { client } = await opened(t);
+  const link = (i: number): string =>
+    `CREATE TABLE t${i + 1} (a); CREATE TRIGGER r${i} AFTER INSERT ON t${i} BEGIN INSERT INTO t${i + 1} VALUES (new.a + 1); END;`;
+  await client.script(
+    `CREATE TABLE t0 (a); ${Array.from({ length: 900 }, (_, i) => link(i)).join("")} INSERT INTO t0 VALUES (0)`,
+  );
+  await assert.rejects(client.execute("SELECT length(hex(zeroblob(4e8)))"), { code: "SQLITE_NOMEM" });
+  assert.deepEqual(await client.rows("SELECT sign(a) * a FROM t900"), [[900n]]);
+});
+
+test("a directory is open once, also for another copy of the module, until it is closed", async (t) => {
+  const { database, dataDir, client } = await opened(t);
+  const copy = createRequire(import.meta.url)(join(ROOT, "dist/cjs/database/index.js"));
+  symlinkSync(dataDir, `${dataDir}-link`, "junction");
+  assert.equal(copy.openDatabase({ dataDir: `${dataDir}-link` }), database);
+  assert.throws(() => openDatabase({ dataDir, id: 2 }), /another value of the option id/);
+  await assert.rejects(database.addMember({ address: "127.0.0.1:1" }), /has no port/);
+  const options = { address: "127.0.0.1:0", authToken: "a".repeat(16) };
+  const listener = await database.listen(options);
+  assert.equal(await database.listen(options), listener);
+  await listener.close();
+  assert.notEqual(await database.listen(options), listener);
+  await client.execute("CREATE TABLE t AS SELECT 7");
+  await database.close();
+  const again = await opened(t, { dataDir });
+  assert.deepEqual(await again.client.rows("SELECT * FROM t"), [[7n]]);
+  await again.database.close();
+});
+
+test("options are checked, and half of a cluster's options do not give a lone replica", () => {
+  const dataDir = scratchFolder();
+  assert.throws(() => openDatabase({} as never), /dataDir must be/);
+  assert.throws(() => openDatabase({ dataDir, driver: null } as never), /driver/);
+  assert.throws(() => openDatabase({ dataDir, statementTimeoutMs: 0 }), /statementTimeoutMs must be/);
+  assert.throws(() => openDatabase({ dataDir, id: 1 }), /members must be/);
+});
+
+for (const [format, name] of [
+  ["esm", "bundle.mjs"],
+  ["cjs", "bundle.cjs"],
+] as const) {
+  test(`it runs from ${name}, in the program's time zone, and lets the process end`, async () => {
+    const folder = scratchFolder();
+    const sql = ["CREATE TABLE t AS SELECT time(0, 'unixepoch', 'localtime')", "SELECT * FROM t"];
+    const body = JSON.stringify({ requests: sql.map((text) => ({ type: "execute", stmt: { sql: text } })) });
+    const program = `import { openDatabase } from ${JSON.stringify(join(ROOT, "dist/src/database/index.js"))};
+      const database = openDatabase({ dataDir: "data" });
+      database.fetch("http://synod/v3/pipeline", ${JSON.stringify({ method: "POST", body })})
+        .then((response) => response.text()).then(console.log).then(database.close);`;
+    writeFileSync(join(folder, "program.js"), program);
+    await build({
+      absWorkingDir: folder,
+      entryPoints: ["program.js"],
+      outfile: name,
+      bundle: true,
+      minify: true,
+      platform: "node",
+      format,
+    });
+    assert.match(
+      await start(process.execPath, [name], { cwd: folder, env: { TZ: "Asia/Tokyo" } }).succeeded(),
+      /"09:00:00"/,
+    );
+  });
+}

@@ -1,0 +1,185 @@
+// `openDatabase`: a replica whose log has the pages that SQLite has changed, and which libSQL's clients can talk to.
+
+/// <reference lib="esnext.disposable" preserve="true" />
+import { resolve } from "node:path";
+import { checkKnown } from "../base/known-options.js";
+import { MAX_TIMER_MS } from "../base/timer-limit.js";
+import { type EmbeddedReplica, embed } from "../library/api/embed.js";
+import { checkReplica, type ReplicaOptions, startReplica } from "../library/create-replica.js";
+import { shown } from "../library/node/option-values.js";
+import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
+import type { ReplicaNetwork } from "../library/replica/custom/network.js";
+import type { ReplicaEvents } from "../library/replica/status.js";
+import { facadeOf } from "../sqlite/database/facade.js";
+import { fetchOf } from "../sqlite/database/hrana/fetch.js";
+import type { DatabaseFetch } from "../sqlite/database/hrana/fetch-type.js";
+import { type DatabaseListener, type ListenOptions, wholeNumber } from "../sqlite/database/listen-options.js";
+import { Listeners } from "./listeners.js";
+import { type Opened, openOnce } from "./open-databases.js";
+import type { Entry } from "./pages/changes/entry.js";
+import { pagesFolder } from "./pages/files/node-disk.js";
+import { nodePageMachine } from "./pages/node-machine.js";
+import { Pages } from "./pages/pages.js";
+import type { SessionTimeouts } from "./sessions/context.js";
+import { prismaMigrator } from "./sessions/prisma-migrator.js";
+import { MOST_OWN_STREAMS, Sessions } from "./sessions/sessions.js";
+import { NODE_INSPECTOR, nodeThreads } from "./threads/node-threads.js";
+
+/**
+ * Those of `createReplica`, without `machine`. Without `id`, `members`, `join` and `discover`, the database has one
+ * replica, and opens no port. `restore` also takes any SQLite file, and the backups of `synod/sqlite`.
+ */
+export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" | "storage"> {
+  /** A directory for this replica alone. Created if it does not exist. */
+  readonly dataDir: string;
+  /** Milliseconds that a writer waits for the others, before it fails with `SQLITE_BUSY`. Default: 15,000. */
+  readonly busyTimeoutMs?: number | undefined;
+  /** Milliseconds without a statement after which a transaction that may write is rolled back. Default: 5,000. */
+  readonly idleTransactionMs?: number | undefined;
+  /** Milliseconds after which a statement fails with `SQLITE_INTERRUPT`, except in `exclusively`. Default: 30,000. */
+  readonly statementTimeoutMs?: number | undefined;
+}
+
+/** What the work of `exclusively` is called with. */
+export interface ExclusiveConnection {
+  /**
+   * Like the database's `fetch`, but all its calls share one connection, with its pragmas, its temporary tables and its
+   * transaction. While that has foreign keys off, this replica's other writers wait too. It ends with the work.
+   */
+  readonly fetch: DatabaseFetch;
+}
+
+/** One replica of a database. It is started, observed, changed and closed like any other. */
+export interface ReplicatedDatabase
+  extends Omit<
+    EmbeddedReplica<never, never, never, never>,
+    "propose" | "proposeAll" | "read" | "watch" | "applied" | "resetTime" | "on" | "once" | "off"
+  > {
+  /** Give this to `createClient` of `@libsql/client`, with any `http:` URL. It uses no socket. */
+  readonly fetch: DatabaseFetch;
+  /**
+   * `fetch` for Prisma's adapter, with which violated constraints get their codes, such as P2002. As on PostgreSQL,
+   * such an error ends the transaction.
+   */
+  readonly prismaFetch: DatabaseFetch;
+  /**
+   * Calls `work` while no other replica writes, and no other call of this method runs on any replica. Use it for your
+   * ORM's migrator: statements that this process begins meanwhile have no time limit. If this replica loses the write
+   * lock and another one writes, the later writes of `work` fail with `SQLITE_BUSY`; if none of them had been
+   * committed, `work` is called again, up to three times in all.
+   */
+  exclusively<Result>(
+    work: (connection: ExclusiveConnection) => Result | PromiseLike<Result>,
+  ): Promise<Result>;
+  /**
+   * Runs those migrations in Prisma's folder that have not run, each in one transaction, and resolves with their
+   * names. Replicas take turns.
+   */
+  applyPrismaMigrations(folder: string | { readonly href: string }): Promise<string[]>;
+  /**
+   * Serves the database on a port too. Another call with the same options gives the same listener. Rejects with a
+   * `TypeError` if an option is invalid.
+   */
+  listen(options: ListenOptions): Promise<DatabaseListener>;
+  /** Calls `listener` for each event: `leader` when the leader changes, `fault` for problems that need attention. */
+  on<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this;
+  once<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this;
+  off<Name extends keyof ReplicaEvents>(name: Name, listener: (event: ReplicaEvents[Name]) => void): this;
+}
+
+const OPTIONS = [
+  ...REPLICA_OPTIONS.filter((name) => name !== "machine" && name !== "storage"),
+  "busyTimeoutMs",
+  "idleTransactionMs",
+  "statementTimeoutMs",
+];
+/** With any of these, a missing `members` is a mistake, and each process would silently get a database of its own. */
+const OF_CLUSTERS = [
+  "id",
+  "members",
+  "join",
+  "discover",
+  "address",
+  "listen",
+  "network",
+  "tls",
+  "secret",
+] as const;
+const NO_NETWORK: ReplicaNetwork = {
+  async open() {},
+  connect() {},
+  disconnect() {},
+  send() {},
+  async close() {},
+};
+const ALONE = { id: 1, members: { 1: "127.0.0.1:0" }, network: NO_NETWORK };
+
+/**
+ * Starts a replica of an SQLite database, or returns the one that this process already runs on that directory. Throws a
+ * `TypeError` if an option is invalid, or names another replica than that. Other problems reject `started()` and
+ * `ready()`, or resolve `crashed`.
+ */
+export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
+  checkKnown("openDatabase", options, OPTIONS);
+  const { busyTimeoutMs = 15_000, idleTransactionMs = 5000, statementTimeoutMs = 30_000, ...rest } = options;
+  if (typeof rest.dataDir !== "string" || rest.dataDir === "")
+    throw new TypeError(
+      `dataDir must be the path of a directory for this replica, not ${shown(rest.dataDir)}`,
+    );
+  const timeouts = {
+    busyTimeoutMs: wholeNumber("busyTimeoutMs", busyTimeoutMs, MAX_TIMER_MS),
+    idleTransactionMs: wholeNumber("idleTransactionMs", idleTransactionMs, MAX_TIMER_MS),
+    statementTimeoutMs: wholeNumber("statementTimeoutMs", statementTimeoutMs, MAX_TIMER_MS),
+  };
+  return openOnce(rest, () => start(rest, timeouts));
+}
+
+function start(
+  options: Omit<DatabaseOptions, keyof SessionTimeouts>,
+  timeouts: SessionTimeouts,
+): Opened<ReplicatedDatabase> {
+  const isAlone = OF_CLUSTERS.every((name) => options[name] === undefined);
+  const machine = nodePageMachine(NODE_INSPECTOR);
+  const started = startReplica(
+    checkReplica<Entry, boolean, never, never>(
+      { waitsForLock: true, checksReplay: true },
+      { ...options, ...(isAlone && ALONE), machine },
+    ),
+  );
+  const { replica } = started;
+  const pages = new Pages(replica);
+  const sessions = new Sessions(
+    replica,
+    pages,
+    nodeThreads(pages, pagesFolder(resolve(options.dataDir))),
+    timeouts,
+  );
+  const listeners = new Listeners(sessions.backend("port"));
+  const embedded = embed(replica, started);
+  const status: typeof embedded.status = () => {
+    const found = embedded.status();
+    return { ...found, alarms: [...found.alarms, ...sessions.context.alarms] };
+  };
+  const database = facadeOf(
+    { ...embedded, status, addMember: isAlone ? refuseMember : embedded.addMember },
+    {
+      backend: sessions.backend("program"),
+      migrator: prismaMigrator(sessions),
+      maxStreams: MOST_OWN_STREAMS,
+      exclusively: <T>(work: (connection: ExclusiveConnection) => T | PromiseLike<T>) =>
+        sessions.exclusively((connection) => work({ fetch: fetchOf(connection) })),
+      listen: (checked) => listeners.listen(checked),
+      async close() {
+        sessions.writers.releaseLock();
+        await Promise.all([sessions.context.threads.close(), embedded.close()]);
+      },
+    },
+  );
+  return { database, isOpen: () => replica.isOpen && !replica.isClosing };
+}
+
+async function refuseMember(): Promise<never> {
+  throw new TypeError(
+    "this database has no port for other replicas: save a backup, and start a cluster from it with members and restore",
+  );
+}

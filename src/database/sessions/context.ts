@@ -1,0 +1,68 @@
+// What all sessions of a replica share.
+import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
+import type { Timeouts } from "../../sqlite/database/sessions/sessions.js";
+import type { SomeReplica } from "../../sqlite/database/sessions/some-replica.js";
+import { type GateAccess, WriteGate } from "../../sqlite/database/sessions/write-gate.js";
+import type { Snapshot, StateId } from "../pages/blocks.js";
+import type { Pages } from "../pages/pages.js";
+import { InPlace } from "../threads/in-place.js";
+import type { ThreadPlatform } from "../threads/port.js";
+import { ThreadPool } from "../threads/thread-pool.js";
+
+export interface SessionTimeouts extends Timeouts {
+  readonly statementTimeoutMs: number;
+}
+
+export class Context implements GateAccess {
+  readonly replica: SomeReplica;
+  readonly pages: Pages;
+  readonly timeouts: SessionTimeouts;
+  readonly gate: WriteGate;
+  readonly threads: ThreadPool;
+  readonly inPlace: InPlace;
+  readonly alarms = new Set<string>();
+  #streams = 0;
+
+  constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {
+    const { clock } = replica;
+    this.replica = replica;
+    this.pages = pages;
+    this.timeouts = timeouts;
+    this.gate = new WriteGate(this, timeouts.busyTimeoutMs);
+    this.threads = new ThreadPool(
+      { platform, clock, report: (fault, cause) => replica.report(fault, cause) },
+      timeouts.busyTimeoutMs,
+    );
+    this.inPlace = new InPlace(platform, clock);
+  }
+
+  get refusalOfWitness(): Error | null {
+    const { replica } = this;
+    return replica.hasMachine && replica.machine instanceof WitnessMachine ? replica.machine.refusal : null;
+  }
+
+  get position(): StateId {
+    return this.pages.current.id;
+  }
+
+  catchUp(): Promise<void> {
+    const refusal = this.refusalOfWitness;
+    return refusal === null ? this.replica.catchUp() : Promise.reject(refusal);
+  }
+
+  /** Pins a state that has all that was committed before the call. */
+  async pinLatest(): Promise<Snapshot> {
+    await this.catchUp();
+    return this.pages.pin();
+  }
+
+  newStream(): number {
+    this.#streams += 1;
+    return this.#streams;
+  }
+
+  raiseAlarm(alarm: string): void {
+    this.alarms.add(alarm);
+    this.replica.report(alarm);
+  }
+}

@@ -1,0 +1,142 @@
+// A stream of Hrana with a session of its own. Most clients close their stream after each call, where a local file
+// would keep its connection. Rule: a call that only sets something up for the next one is refused.
+import type { Query, StreamSession, WholeTransaction } from "../../sqlite/database/hrana/backend.js";
+import { transactionWouldEnd } from "../../sqlite/database/hrana/carry-over.js";
+import type { Description } from "../../sqlite/database/hrana/responses.js";
+import type { Outcome } from "../../sqlite/database/machine/results.js";
+import { refused, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { statementsOf } from "../engine/sql-text.js";
+import { encodeValues } from "../engine/stream-values.js";
+import { plainQuery } from "../threads/runner.js";
+import type { Session } from "./session.js";
+import { isControl, kindOf } from "./statement-kind.js";
+
+/** A script is read in parts of at most so many statements, or little more than so many characters. */
+const PART_STATEMENTS = 1000;
+const PART_LENGTH = 1 << 18;
+/** Without these, later statements would store or find other rows. */
+const DECISIVE_PRAGMAS = [
+  "case_sensitive_like",
+  "foreign_keys",
+  "ignore_check_constraints",
+  "legacy_alter_table",
+  "query_only",
+  "recursive_triggers",
+];
+
+export class OwnStream implements StreamSession {
+  protected readonly session: Session;
+  /** The pragmas that this pipeline has set, and no statement has used. */
+  #unusedPragmas: string[] = [];
+  #hasUnusedTemporary = false;
+  onBegin: () => void = () => {};
+
+  constructor(session: Session) {
+    this.session = session;
+  }
+
+  get isAutocommit(): boolean {
+    return this.session.isAutocommit;
+  }
+
+  get idleState(): string | null {
+    const { isAutocommit, hasTemporaryObjects, values } = this.session;
+    return isAutocommit && !hasTemporaryObjects ? encodeValues(values) : null;
+  }
+
+  beginPipeline(): void {
+    this.#unusedPragmas = [];
+    this.#hasUnusedTemporary = false;
+  }
+
+  unfinished(): SqlError | null {
+    if (!this.isAutocommit) return transactionWouldEnd();
+    const [pragma] = this.#unusedPragmas;
+    if (pragma === undefined && !this.#hasUnusedTemporary) return null;
+    const what = pragma === undefined ? "a temporary table, view or trigger" : `PRAGMA ${pragma}`;
+    return refused(
+      `${what} would end with this call: send it with the statements that need it to executeMultiple(), or use the fetch that exclusively() gives, whose calls share a connection`,
+    );
+  }
+
+  kindOf(sql: string): string {
+    const kind = kindOf(sql);
+    return kind === "beginReadOnly" ? "begin" : kind;
+  }
+
+  async execute(query: Query, mostBytes: number): Promise<Outcome> {
+    return (await this.#runSome([query], mostBytes)).at(-1)!;
+  }
+
+  *script(script: string): Iterable<Promise<Outcome>> {
+    const { commits } = this.session;
+    let part: Query[] = [];
+    let length = 0;
+    for (const sql of statementsOf(script)) {
+      length += sql.length;
+      if (part.push(plainQuery(sql)) < PART_STATEMENTS && length < PART_LENGTH) continue;
+      yield this.#runPart(part, commits);
+      part = [];
+      length = 0;
+    }
+    if (part.length > 0) yield this.#runPart(part, commits);
+  }
+
+  whole(begin: string, queries: readonly Query[]): WholeTransaction | null {
+    if (queries.some(({ sql }) => isControl(kindOf(sql)))) return null;
+    const mode = kindOf(begin) === "beginReadOnly" ? "readOnly" : "ordinary";
+    return (mostBytes) => {
+      for (const query of queries) this.#noteUse(query);
+      return this.session.runWhole(queries, mode, mostBytes);
+    };
+  }
+
+  describe(sql: string): Promise<Description> {
+    return this.session.describe(sql);
+  }
+
+  abandon(): void {
+    this.session.abandon();
+  }
+
+  close(): void {
+    this.session.close();
+  }
+
+  async #runPart(queries: Query[], commitsBefore: number): Promise<Outcome> {
+    let last: Outcome;
+    do {
+      const outcomes = await this.#runSome(queries, 0);
+      queries.splice(0, outcomes.length);
+      last = outcomes.at(-1)!;
+    } while (queries.length > 0 && !(last instanceof SqlError));
+    // SQLITE_BUSY would invite the client to repeat the whole script.
+    if (last instanceof SqlError && last.code === "SQLITE_BUSY" && this.session.commits > commitsBefore)
+      return new SqlError(
+        "SQLITE_ABORT",
+        `the script's first statements are committed, but a later one has failed: ${last.message}`,
+      );
+    return last;
+  }
+
+  async #runSome(queries: readonly Query[], mostBytes: number): Promise<Outcome[]> {
+    const { values: before, isAutocommit } = this.session;
+    if (isAutocommit && ["begin", "savepoint"].includes(this.kindOf(queries[0]!.sql))) this.onBegin();
+    const outcomes = await this.session.runSome(queries, mostBytes);
+    const { pragmas } = this.session.values;
+    this.#unusedPragmas = DECISIVE_PRAGMAS.filter(
+      (name) => name in pragmas && (!(name in before.pragmas) || this.#unusedPragmas.includes(name)),
+    );
+    for (const query of queries.slice(0, outcomes.length)) this.#noteUse(query, isAutocommit);
+    return outcomes;
+  }
+
+  /** An error at the end would hide that a transaction has been committed, so nothing in one counts as unused. */
+  #noteUse({ sql }: Query, isAutocommit = false): void {
+    const kind = kindOf(sql);
+    if (kind === "pragma" && isAutocommit) return;
+    this.#hasUnusedTemporary = kind === "temporary" && isAutocommit;
+    const onlyReads = kind === "read" && isAutocommit && !this.session.values.hasWritten;
+    this.#unusedPragmas = this.#unusedPragmas.filter((name) => name === "foreign_keys" && onlyReads);
+  }
+}

@@ -1,0 +1,40 @@
+// How `openDatabase` runs a migration of Prisma: as one transaction, in which each statement acts as it does there.
+import type { Query } from "../../sqlite/database/hrana/backend.js";
+import type { Result } from "../../sqlite/database/machine/results.js";
+import { type Migrator, MOST_BYTES, notesOf } from "../../sqlite/database/prisma-migrations.js";
+import { withoutIdlePragmas } from "../../sqlite/database/prisma-script.js";
+import { orThrow, refused } from "../../sqlite/database/statements/sql-error.js";
+import { migrationOf } from "../../sqlite/migration.js";
+import { statementsOf } from "../engine/sql-text.js";
+import { plainQuery } from "../threads/runner.js";
+import type { Sessions } from "./sessions.js";
+import { endsTransaction, kindOf } from "./statement-kind.js";
+
+export function prismaMigrator(sessions: Sessions): Migrator {
+  const { replica } = sessions.context;
+  const run = async (queries: readonly Query[]): Promise<Result[]> => {
+    const session = sessions.migratorSession();
+    try {
+      return orThrow(await session.runWhole(queries, "prisma", MOST_BYTES)).map((outcome) =>
+        orThrow(outcome),
+      );
+    } finally {
+      session.close();
+    }
+  };
+  return {
+    exclusively: (work) => sessions.writers.exclusively(work),
+    report: (fault) => replica.report(fault),
+    rowsOf: async (sql) => (await run([{ ...plainQuery(sql), wantsRows: true }]))[0]!.rows,
+    async apply(migration) {
+      const statements = [...statementsOf(migrationOf({ sql: withoutIdlePragmas(migration.sql) }).text)];
+      if (statements.map(kindOf).some(endsTransaction))
+        throw refused("a migration cannot roll back: remove ROLLBACK, and the statements that it would undo");
+      const notes = notesOf(migration, replica.wallNow()).map(({ sql, values }) => ({
+        ...plainQuery(sql),
+        positional: values,
+      }));
+      await run([...statements.map(plainQuery), ...notes]);
+    },
+  };
+}

@@ -1,0 +1,325 @@
+// What a connection is to its client. It sends each statement to where it can run:
+// a read to the main thread or a reading worker, a write to the queue of writers, and a transaction, or anything of a
+// stream with temporary objects, to the one worker that has its connection.
+// Rule: once a transaction or temporary objects are lost behind the client's back, its statements fail.
+import { assert } from "../../base/assert.js";
+import type { Query } from "../../sqlite/database/hrana/backend.js";
+import type { Description } from "../../sqlite/database/hrana/responses.js";
+import { NO_RESULT, type Outcome } from "../../sqlite/database/machine/results.js";
+import { sqlErrorOf } from "../../sqlite/database/sessions/sessions.js";
+import { busy, clientHasGone, idleForTooLong, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { Mode } from "../engine/connection.js";
+import type { StreamValues } from "../engine/stream-values.js";
+import { errorOf, type Form, type Task, type TaskResult } from "../threads/messages.js";
+import { plainQuery } from "../threads/runner.js";
+import type { Thread } from "../threads/thread.js";
+import { Attempt } from "./attempt.js";
+import type { Context } from "./context.js";
+import { ReadOnlyTransaction } from "./read-only-transaction.js";
+import { readAnywhere, readOn } from "./reading.js";
+import { endsTransaction, isControl, kindOf, type StatementKind } from "./statement-kind.js";
+import { type Done, doneOn, type Writers } from "./writers.js";
+
+export const MOST_TEMPORARY_STREAMS = 64;
+
+/**
+ * - `migrator`: the one connection of exclusive work.
+ * - `program`: a stream of this process, which may be one of exclusive work.
+ * - `port`: a stream of a listener.
+ */
+export type Origin = "migrator" | "program" | "port";
+
+interface Writing {
+  readonly kind: "writing";
+  readonly attempt: Attempt;
+  /** `BEGIN` travels to the worker with the first statement. */
+  owesBegin: boolean;
+}
+
+type Transaction = Writing | ReadOnlyTransaction | { readonly kind: "failed"; readonly error: SqlError };
+
+export class Session {
+  readonly #context: Context;
+  readonly #writers: Writers;
+  readonly #origin: Origin;
+  readonly #stream: number;
+  #transaction: Transaction | null = null;
+  #endTurn: (() => void) | null = null;
+  /** The worker that has its temporary objects, or had them until they were lost. */
+  #home: Thread | null = null;
+  #idleTimer: unknown;
+  values: StreamValues;
+  /** How many of its tasks have committed something. */
+  commits = 0;
+  isGone = false;
+
+  constructor(context: Context, writers: Writers, origin: Origin, values: StreamValues) {
+    this.#context = context;
+    this.#writers = writers;
+    this.#origin = origin;
+    this.#stream = context.newStream();
+    this.values = values;
+  }
+
+  get isAutocommit(): boolean {
+    return this.#transaction === null;
+  }
+
+  get hasTemporaryObjects(): boolean {
+    return this.#home !== null;
+  }
+
+  /** Runs the first statement, and as many of the next as can travel with it. Only the last outcome can be an error. */
+  async runSome(queries: readonly Query[], mostBytes: number): Promise<Outcome[]> {
+    const result = await this.#step(() => this.#dispatch(queries, mostBytes));
+    return result instanceof SqlError ? [result] : result === null ? [NO_RESULT] : outcomesOf(result);
+  }
+
+  /** Outside a transaction: runs the statements as one. An error instead of outcomes is about all of them. */
+  async runWhole(queries: readonly Query[], mode: Mode, mostBytes: number): Promise<Outcome[] | SqlError> {
+    assert(this.isAutocommit, "transactions are not nested");
+    const result = await this.#step(() => this.#runAlone(this.#taskOf(queries, "whole", mostBytes, mode)));
+    return result instanceof SqlError ? result : outcomesOf(result);
+  }
+
+  async describe(sql: string): Promise<Description> {
+    const result = await this.#step(() => {
+      const transaction = this.#transaction;
+      if (transaction?.kind === "failed") throw transaction.error;
+      const task = this.#taskOf([plainQuery(sql)], "describe", 0);
+      return transaction?.kind === "writing" && !transaction.owesBegin
+        ? this.#runInTurn(transaction, task)
+        : this.#read(task);
+    });
+    if (result instanceof SqlError) throw result;
+    if (result.failure !== null) throw errorOf(result.failure);
+    return result.description!;
+  }
+
+  /** Interrupts its statement, or takes it out of the queue of writers. */
+  abandon(): void {
+    this.isGone = true;
+    this.#writers.dropGone();
+  }
+
+  /** Only between statements. Rolls back an open transaction. */
+  close(): void {
+    this.#abort(null);
+    this.#home?.drop(this.#stream);
+    this.#home = null;
+    this.#leaveTurn();
+  }
+
+  async #step<T>(work: () => Promise<T>): Promise<T | SqlError> {
+    this.#context.replica.clock.cancel(this.#idleTimer);
+    try {
+      if (this.isGone) throw clientHasGone();
+      if (this.#transaction?.kind !== "failed") this.#checkHome();
+      return await work();
+    } catch (error) {
+      return sqlErrorOf(error);
+    } finally {
+      if (this.#transaction?.kind === "writing") this.#watchIdleness();
+      else if (!this.#keepsTurn(this.values)) this.#leaveTurn();
+    }
+  }
+
+  #checkHome(): void {
+    const home = this.#home;
+    if (home === null || (home.isAlive && home.tenants.has(this.#stream))) return;
+    const error = new SqlError(
+      "SQLITE_ABORT",
+      "this connection has lost its temporary tables with a failed transaction or thread: open a new one",
+    );
+    if (!this.isAutocommit) this.#abort(error);
+    throw error;
+  }
+
+  /** Resolves with null for a statement that needs no SQLite. */
+  async #dispatch(queries: readonly Query[], mostBytes: number): Promise<TaskResult | null> {
+    const transaction = this.#transaction;
+    const first = queries[0]!;
+    const kind = kindOf(first.sql);
+    if (transaction?.kind === "failed") {
+      if (endsTransaction(kind)) this.#transaction = null;
+      if (kind !== "rollback") throw transaction.error;
+      return null;
+    }
+    if (kind === "begin" || kind === "beginReadOnly") {
+      if (transaction !== null)
+        throw new SqlError("SQLITE_ERROR", "cannot start a transaction within a transaction");
+      // Even a deferred transaction takes its turn now: if it waited until its first write, its reads could be stale.
+      if (kind === "begin") await this.#beginWriting(true);
+      else this.#transaction = new ReadOnlyTransaction(await this.#context.pinLatest());
+      return null;
+    }
+    if (transaction?.kind === "readOnly") {
+      if (!isControl(kind)) return this.#read(this.#taskOf([first], "whole", mostBytes, "readOnly"));
+      if (endsTransaction(kind)) this.#abort(null);
+      else transaction.useSavepoint(kind, first.sql);
+      return null;
+    }
+    if (transaction !== null)
+      return this.#runInTransaction(
+        transaction,
+        leading(queries, (next) => !isControl(next)),
+        mostBytes,
+      );
+    if (kind === "savepoint")
+      return this.#runInTurn(await this.#beginWriting(false), this.#taskOf([first], "plain", mostBytes));
+    const together = leading(queries, (next) => next === "write" && this.#home === null);
+    return this.#runAlone(this.#taskOf(together, "plain", mostBytes));
+  }
+
+  #taskOf(queries: readonly Query[], form: Form, mostBytes: number, mode: Mode = "ordinary"): Task {
+    const { gate, timeouts } = this.#context;
+    // A migrator may use the database's own fetch, and nothing tells its calls from the program's others.
+    const isUnlimited = this.#origin !== "port" && gate.isExclusive;
+    const timeoutMs = isUnlimited ? Number.POSITIVE_INFINITY : timeouts.statementTimeoutMs;
+    return { stream: this.#stream, values: this.values, queries, form, mode, mostBytes, timeoutMs };
+  }
+
+  /** For a task that leaves no transaction open. */
+  async #runAlone(task: Task): Promise<TaskResult> {
+    if (task.mode === "readOnly") return this.#read(task);
+    const kinds = task.queries.map(({ sql }) => kindOf(sql));
+    const createsTemporary = this.#admitTemporary(kinds);
+    // A write to a temporary table needs no lock.
+    if (this.#home !== null || !kinds.includes("write")) {
+      const result = await this.#read(task, createsTemporary);
+      if (!result.needsLock) return result;
+    }
+    if (this.#home !== null || this.#origin === "migrator")
+      return this.#runInTurn(await this.#beginWriting(false), task);
+    this.#writers.checkRoom();
+    return this.#adopt(await this.#writers.write(task, this));
+  }
+
+  /** Returns whether these statements create temporary objects, or throws if they must not. */
+  #admitTemporary(kinds: readonly StatementKind[]): boolean {
+    if (!kinds.includes("temporary")) return false;
+    if (this.#home !== null || this.#context.threads.tenants < MOST_TEMPORARY_STREAMS) return true;
+    throw busy(
+      `${MOST_TEMPORARY_STREAMS} connections have temporary tables already: close some, or drop their tables`,
+    );
+  }
+
+  async #read(task: Task, createsTemporary = false): Promise<TaskResult> {
+    const context = this.#context;
+    const pinned = this.#transaction?.kind === "readOnly" ? this.#transaction.snapshot : null;
+    const read = { task, snapshot: pinned ?? (await context.pinLatest()), client: this };
+    try {
+      const done = await (this.#home !== null || createsTemporary
+        ? readOn(context, context.threads.takeWriter(this.#home), read)
+        : readAnywhere(context, read));
+      if (done.result.needsLock) return done.result;
+      if (this.#endTurn === null && this.#keepsTurn(done.result.values)) await this.#takeTurn();
+      return this.#adopt(done);
+    } finally {
+      if (pinned === null) context.pages.release(read.snapshot);
+    }
+  }
+
+  /** While a migrator has foreign keys off, a table may be half rebuilt, and what others wrote to it would be lost. */
+  #keepsTurn({ pragmas }: StreamValues): boolean {
+    return this.#origin === "migrator" && pragmas.foreign_keys === 0;
+  }
+
+  /** Afterwards this replica has all that was committed before the call. */
+  async #takeTurn(): Promise<void> {
+    if (this.#endTurn !== null) return this.#context.catchUp();
+    this.#writers.checkRoom();
+    this.#endTurn = await this.#writers.turn(this);
+  }
+
+  #leaveTurn(): void {
+    this.#endTurn?.();
+    this.#endTurn = null;
+  }
+
+  async #beginWriting(owesBegin: boolean): Promise<Writing> {
+    await this.#takeTurn();
+    this.#checkHome();
+    this.#transaction = { kind: "writing", attempt: new Attempt(this.#context, this.#home), owesBegin };
+    return this.#transaction;
+  }
+
+  /** Several `queries` neither begin nor end a transaction. */
+  async #runInTransaction(
+    transaction: Writing,
+    queries: readonly Query[],
+    mostBytes: number,
+  ): Promise<TaskResult> {
+    const kinds = queries.map(({ sql }) => kindOf(sql));
+    this.#admitTemporary(kinds);
+    const task = this.#taskOf(queries, transaction.owesBegin ? "begin" : "plain", mostBytes);
+    transaction.owesBegin = false;
+    return this.#runInTurn(transaction, task, !endsTransaction(kinds[0]!));
+  }
+
+  /** Commits unless the task leaves a transaction open. `mustStayOpen`: the client counts on its transaction. */
+  async #runInTurn(
+    { attempt }: Writing,
+    task: Task,
+    mustStayOpen = task.form === "describe",
+  ): Promise<TaskResult> {
+    let isCommitting = false;
+    try {
+      const { results, changes, tables } = await attempt.run([task], [this]);
+      const result = results[0]!;
+      isCommitting = changes !== null;
+      if (changes !== null) await attempt.commit(changes, tables);
+      this.#adopt(doneOn(attempt.thread, task, result));
+      if (result.binding === "transaction") return result;
+      // A constraint ends a transaction only if the SQL has asked for that, as with OR ROLLBACK.
+      const { failure } = result;
+      const isSurprise = mustStayOpen && failure !== null && failure.code !== "SQLITE_CONSTRAINT";
+      this.#transaction = isSurprise ? { kind: "failed", error: errorOf(failure) } : null;
+      attempt.end();
+      return result;
+    } catch (error) {
+      this.#abort(mustStayOpen && !isCommitting ? sqlErrorOf(error) : null);
+      throw error;
+    }
+  }
+
+  #adopt({ result, thread }: Done): TaskResult {
+    this.values = result.values;
+    if (result.hasCommitted) this.commits += 1;
+    if (result.binding === "temporary") this.#home = thread;
+    if (result.binding === "none") this.#home = null;
+    return result;
+  }
+
+  /** Ends the transaction without a commit. With an `error`, statements get that until the client ends it too. */
+  #abort(error: SqlError | null): void {
+    const transaction = this.#transaction;
+    this.#transaction = error === null ? null : { kind: "failed", error };
+    this.#context.replica.clock.cancel(this.#idleTimer);
+    if (transaction?.kind === "readOnly") this.#context.pages.release(transaction.snapshot);
+    if (transaction?.kind !== "writing") return;
+    const { defer_foreign_keys: _ended, ...pragmas } = this.values.pragmas;
+    this.values = { ...this.values, pragmas };
+    transaction.attempt.thread.drop(this.#stream);
+    transaction.attempt.end();
+  }
+
+  #watchIdleness(): void {
+    if (this.#origin === "migrator") return;
+    const { replica, timeouts } = this.#context;
+    this.#idleTimer = replica.clock.at(replica.clock.now() + timeouts.idleTransactionMs, () => {
+      this.#abort(idleForTooLong(timeouts.idleTransactionMs));
+      this.#leaveTurn();
+    });
+  }
+}
+
+/** The first statements whose kinds all pass the test, or else the first alone. */
+function leading(queries: readonly Query[], test: (kind: StatementKind) => boolean): readonly Query[] {
+  const end = queries.length === 1 ? -1 : queries.findIndex(({ sql }) => !test(kindOf(sql)));
+  return end < 0 ? queries : queries.slice(0, Math.max(end, 1));
+}
+
+function outcomesOf({ results, failure }: TaskResult): Outcome[] {
+  return failure === null ? results : [...results, errorOf(failure)];
+}

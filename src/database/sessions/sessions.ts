@@ -1,0 +1,84 @@
+// Puts together all that runs SQL on one replica. It takes time and chance only from the replica and the threads'
+// platform, so simulators run it as it is.
+import type { Backend } from "../../sqlite/database/hrana/backend.js";
+import { MOST_ANSWER_BYTES } from "../../sqlite/database/listen-options.js";
+import { LockKeeper } from "../../sqlite/database/sessions/lock-keeper.js";
+import type { SomeReplica } from "../../sqlite/database/sessions/some-replica.js";
+import { refused } from "../../sqlite/database/statements/sql-error.js";
+import { decodeValues, NEW_STREAM } from "../engine/stream-values.js";
+import type { Pages } from "../pages/pages.js";
+import type { ThreadPlatform } from "../threads/port.js";
+import { Context, type SessionTimeouts } from "./context.js";
+import { startIntegrityChecks } from "./integrity-checks.js";
+import { OwnStream } from "./own-stream.js";
+import { type Origin, Session } from "./session.js";
+import { SharedConnection } from "./shared-connection.js";
+import { Writers } from "./writers.js";
+
+/** Calls and transactions of this process that are open at a time. */
+export const MOST_OWN_STREAMS = 65_536;
+/** Nothing can have come before it. */
+const NEW_CONNECTION = { ...NEW_STREAM, hasInserted: true, hasWritten: true };
+
+export class Sessions {
+  readonly context: Context;
+  readonly writers: Writers;
+  #shared: SharedConnection | null = null;
+
+  /** Once for a replica. The threads end when it stops. */
+  constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {
+    this.context = new Context(replica, pages, platform, timeouts);
+    this.writers = new Writers(this.context);
+    new LockKeeper(replica);
+    const stopChecks = startIntegrityChecks(this.context);
+    const stopObserving = replica.waiters.observe(() => {
+      if (replica.isOpen) return;
+      stopObserving();
+      stopChecks();
+      void this.context.threads.close();
+    });
+  }
+
+  backend(origin: Origin): Backend {
+    const { context, writers } = this;
+    return {
+      replica: context.replica,
+      idleTransactionMs: context.timeouts.idleTransactionMs,
+      open(state) {
+        const values = state === undefined ? NEW_STREAM : decodeValues(state);
+        return values === null ? undefined : new OwnStream(new Session(context, writers, origin, values));
+      },
+    };
+  }
+
+  /** Close it afterwards. */
+  migratorSession(): Session {
+    return new Session(this.context, this.writers, "migrator", NEW_CONNECTION);
+  }
+
+  exclusively<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
+    // There is a connection already only for a call from within other work.
+    return this.writers.exclusively(() =>
+      this.#shared === null ? this.#withConnection(work) : work(this.#shared),
+    );
+  }
+
+  async #withConnection<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
+    const limits = { maxAnswerBytes: MOST_ANSWER_BYTES, maxStreams: MOST_OWN_STREAMS };
+    const shared = new SharedConnection(this.migratorSession(), this.backend("migrator"), limits);
+    this.#shared = shared;
+    let result: T;
+    let wasOpen: boolean;
+    try {
+      result = await work(shared);
+    } finally {
+      wasOpen = await shared.close();
+      this.#shared = null;
+    }
+    if (wasOpen)
+      throw refused(
+        "the work of exclusively() has left a transaction open, so that is rolled back: end it with COMMIT",
+      );
+    return result;
+  }
+}

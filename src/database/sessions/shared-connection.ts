@@ -1,0 +1,93 @@
+// The one connection of exclusive work. All its streams share a session, and their requests run one at a time.
+import type { Backend } from "../../sqlite/database/hrana/backend.js";
+import { errorIn } from "../../sqlite/database/hrana/responses.js";
+import {
+  HranaService,
+  type HttpAnswer,
+  refusal,
+  type ServiceLimits,
+} from "../../sqlite/database/hrana/service.js";
+import { plainQuery } from "../threads/runner.js";
+import { OwnStream } from "./own-stream.js";
+import type { Session } from "./session.js";
+
+/** Closing it drops nothing. */
+class SharedStream extends OwnStream {
+  readonly #onRequest: (stream: SharedStream) => void;
+
+  constructor(session: Session, onRequest: (stream: SharedStream) => void) {
+    super(session);
+    this.#onRequest = onRequest;
+  }
+
+  override beginPipeline(): void {
+    this.#onRequest(this);
+  }
+
+  override unfinished(): null {
+    return null;
+  }
+
+  override close(): void {}
+}
+
+export class SharedConnection {
+  readonly session: Session;
+  readonly #service: HranaService;
+  /** Settles when the last request has ended. */
+  #last: Promise<unknown> = Promise.resolve();
+  /** That of the running request. */
+  #stream: SharedStream | null = null;
+  /** The stream that has begun the open transaction. */
+  #owner: SharedStream | null = null;
+  #isClosed = false;
+
+  constructor(session: Session, backend: Backend, limits: ServiceLimits) {
+    const open = (): SharedStream =>
+      new SharedStream(session, (stream) => {
+        this.#stream = stream;
+      });
+    this.session = session;
+    this.#service = new HranaService({ ...backend, open }, limits);
+  }
+
+  answer(...request: Parameters<HranaService["answer"]>): Promise<HttpAnswer> {
+    const run = (): Promise<HttpAnswer> => this.#answerNow(request);
+    const answer = this.#last.then(run, run);
+    this.#last = answer;
+    return answer;
+  }
+
+  /** Resolves with whether it had to roll back a transaction that no stream would have ended. */
+  async close(): Promise<boolean> {
+    // Clients do not wait for the request that closes a stream.
+    await Promise.allSettled([this.#last]);
+    this.#isClosed = true;
+    await Promise.allSettled([this.#last]);
+    const wasOpen = !this.session.isAutocommit && this.#owner === null;
+    this.#service.close();
+    this.session.close();
+    return wasOpen;
+  }
+
+  async #answerNow(request: Parameters<HranaService["answer"]>): Promise<HttpAnswer> {
+    if (this.#isClosed)
+      return refusal(
+        400,
+        "STREAM_EXPIRED",
+        "the fetch that exclusively() gives works only until its work has ended: use database.fetch",
+      );
+    const { session } = this;
+    const wasAutocommit = session.isAutocommit;
+    const answer = await this.#service.answer(...request);
+    const { isGone } = session;
+    session.isGone = false;
+    if (session.isAutocommit || answer.pipeline === undefined) return answer;
+    const { baton, results } = answer.pipeline;
+    // A call of just BEGIN leaves its transaction to the next calls. A failed script and a closed transaction do not.
+    const isGivenUp = wasAutocommit ? isGone || results.some(errorIn) : this.#owner === this.#stream;
+    if (wasAutocommit) this.#owner = baton === null ? null : this.#stream;
+    if (baton === null && isGivenUp) await session.runSome([plainQuery("ROLLBACK")], 0);
+    return answer;
+  }
+}

@@ -1,0 +1,60 @@
+// Most reads take less time than a message to a worker, so each is first tried on the main thread, under tight limits.
+// Rule: only a success counts. Any error may be due to those limits, so a worker runs the read again.
+import { assert } from "../../base/assert.js";
+import type { Clock } from "../../base/clock.js";
+import { IN_PLACE_BYTES } from "../engine/connection.js";
+import type { Snapshot } from "../pages/blocks.js";
+import type { Task, TaskResult } from "./messages.js";
+import type { ThreadPlatform } from "./port.js";
+import { Runner } from "./runner.js";
+
+const READ_MS = 2;
+/** After reads have had this much of a turn of the event loop, the others wait for the next. */
+const TURN_MS = 5;
+
+export class InPlace {
+  readonly #platform: ThreadPlatform;
+  readonly #clock: Clock;
+  #runner: Runner | null = null;
+  #turn: { readonly until: number; readonly ended: Promise<void> } | null = null;
+
+  constructor(platform: ThreadPlatform, clock: Clock) {
+    this.#platform = platform;
+    this.#clock = clock;
+  }
+
+  /** Resolves with null if the task needs a reading worker. */
+  async attempt(task: Task, snapshot: Snapshot): Promise<TaskResult | null> {
+    if (task.queries.some(({ sql }) => sql.length > IN_PLACE_BYTES)) return null;
+    const clock = this.#clock;
+    while (this.#turn !== null && clock.now() >= this.#turn.until) await this.#turn.ended;
+    this.#turn ??= {
+      until: clock.now() + TURN_MS,
+      ended: new Promise<void>((resolve) => clock.soon(resolve)).then(() => {
+        this.#turn = null;
+      }),
+    };
+    try {
+      return this.#run({ ...task, timeoutMs: READ_MS }, snapshot);
+    } catch (error) {
+      this.discard();
+      // The stack has overflowed. That of a worker is larger.
+      if (error instanceof RangeError) return null;
+      throw error;
+    }
+  }
+
+  discard(): void {
+    this.#runner?.discard();
+    this.#runner = null;
+  }
+
+  #run(task: Task, snapshot: Snapshot): TaskResult | null {
+    this.#runner ??= new Runner(this.#platform.inPlaceHost(), null);
+    const reply = this.#runner.answer({ kind: "run", snapshot, draft: null, tasks: [task] });
+    assert(reply?.kind === "ran", "a read has nothing to seal");
+    if (reply.isBloated) this.discard();
+    const result = reply.results[0]!;
+    return result.failure === null || result.needsLock ? result : null;
+  }
+}

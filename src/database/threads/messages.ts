@@ -1,0 +1,88 @@
+// What the main thread and a worker say to each other. All of it is plain data.
+import type { Query } from "../../sqlite/database/hrana/backend.js";
+import type { Description } from "../../sqlite/database/hrana/responses.js";
+import type { Result } from "../../sqlite/database/machine/results.js";
+import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { Mode } from "../engine/connection.js";
+import type { StreamValues } from "../engine/stream-values.js";
+import type { Snapshot, StateId } from "../pages/blocks.js";
+import type { Changes, Piece } from "../pages/changes/overlay.js";
+
+/**
+ * - `plain`: the statements as they are, up to the end of the transaction if one is open.
+ * - `begin`: the same after a `BEGIN`.
+ * - `whole`: as one transaction, which is rolled back after an error.
+ * - `describe`: the one statement is only compiled.
+ */
+export type Form = "plain" | "begin" | "whole" | "describe";
+
+/** Statements of one stream, which run until the first error. */
+export interface Task {
+  /** The number under which a worker keeps the stream's connection, if it has to. */
+  readonly stream: number;
+  readonly values: StreamValues;
+  readonly queries: readonly Query[];
+  readonly form: Form;
+  readonly mode: Mode;
+  /** For the rows of all results. */
+  readonly mostBytes: number;
+  /** For each statement. May be infinite. */
+  readonly timeoutMs: number;
+}
+
+/** Why the worker has kept the connection for the stream. `lost`: it had to close the one that it had kept. */
+export type Binding = "none" | "transaction" | "temporary" | "lost";
+
+export type Failure = Pick<SqlError, "code" | "message" | "rawCode">;
+
+export interface TaskResult {
+  results: Result[];
+  description: Description | null;
+  /** Of the statement after the last result, or of the commit. */
+  failure: Failure | null;
+  /** It has failed only because it writes, and has had no effect. */
+  needsLock: boolean;
+  hasCommitted: boolean;
+  values: StreamValues;
+  binding: Binding;
+}
+
+export interface Run {
+  readonly kind: "run";
+  /** Pinned until the reply, or with a draft until that is settled. */
+  readonly snapshot: Snapshot;
+  /** With the write lock: the id of the next state. The draft is sealed as soon as no transaction is open on it. */
+  readonly draft: StateId | null;
+  readonly tasks: readonly Task[];
+}
+
+export interface Ran {
+  readonly kind: "ran";
+  /** Of the first tasks, and at least of one. The others have not begun. */
+  readonly results: readonly TaskResult[];
+  /** Null unless the draft was sealed, and has any. */
+  readonly changes: Changes | null;
+  readonly tables: string[] | null;
+  /** The engine's memory has grown, and it never shrinks. */
+  readonly isBloated: boolean;
+}
+
+export type Request = Run | { readonly kind: "nextPiece" };
+
+export type Reply =
+  | Ran
+  | { readonly kind: "piece"; readonly piece: Piece }
+  | { readonly kind: "failed"; readonly failure: Failure };
+
+/** These get no reply. */
+export type Notice =
+  | { readonly kind: "settle"; readonly isApplied: boolean }
+  | { readonly kind: "drop"; readonly stream: number };
+
+export function failureOf({ code, message, rawCode }: SqlError): Failure {
+  return { code, message, rawCode };
+}
+
+export function errorOf({ code, message, rawCode }: Failure): SqlError {
+  return new SqlError(code, message, rawCode);
+}

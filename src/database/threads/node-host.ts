@@ -1,0 +1,9 @@
+// Time and chance for the engine on Node.js, in any thread.
+import { randomFillSync } from "node:crypto";
+import type { RunnerHost } from "./runner.js";
+
+export const NODE_HOST: Pick<RunnerHost, "now" | "wallNow" | "fillRandom"> = {
+  now: () => performance.now(),
+  wallNow: () => Date.now(),
+  fillRandom: (bytes) => randomFillSync(bytes),
+};

@@ -1,0 +1,71 @@
+// The threads of Node.js: workers that run SQL for a replica, and those that examine a file.
+import { once } from "node:events";
+import { availableParallelism } from "node:os";
+import { Worker } from "node:worker_threads";
+import { type CancelSignal, untilCanceled } from "../../base/cancel.js";
+import type { Inspection } from "../engine/inspection.js";
+import { sqliteModule } from "../engine/sqlite-module.js";
+import type { Pages } from "../pages/pages.js";
+import type { Inspector } from "../pages/plain-files.js";
+import { serveBlocks } from "../pages/sharing/block-server.js";
+import { PAGE_SIZES } from "../pages/sizes.js";
+import { NODE_HOST } from "./node-host.js";
+import type { ThreadPlatform } from "./port.js";
+import type { Job } from "./worker.js";
+import { WORKER_SOURCE } from "./worker-source.js";
+
+function startWorker(job: Job): Worker {
+  return new Worker(WORKER_SOURCE, {
+    eval: true,
+    name: "synod-database",
+    // The program's loaders and preloaded modules have nothing to do here.
+    execArgv: [],
+    env: {},
+    workerData: { module: sqliteModule(), job },
+    transferList: job.kind === "serve" ? [job.link.port] : [],
+    resourceLimits: { maxYoungGenerationSizeMb: 12 },
+  });
+}
+
+/** Scratch files go into `folder`. */
+export function nodeThreads(pages: Pages, folder: string): ThreadPlatform {
+  return {
+    cores: availableParallelism(),
+    inPlaceHost: () => ({
+      ...NODE_HOST,
+      module: sqliteModule(),
+      blocks: pages,
+      disk: pages,
+      sizes: PAGE_SIZES,
+    }),
+    start(signals, { onReply, onDeath }) {
+      const { link, close } = serveBlocks(pages);
+      const worker = startWorker({ kind: "serve", link, folder, signals: signals.words });
+      worker.on("message", onReply).on("error", onDeath).on("messageerror", onDeath);
+      worker.on("exit", (status) => {
+        close();
+        onDeath(new Error(`it has exited with status ${status}`));
+      });
+      return {
+        post: (message) => worker.postMessage(message),
+        terminate: async () => void (await worker.terminate()),
+      };
+    },
+  };
+}
+
+async function inspectInWorker(kind: Inspection, path: string, signal?: CancelSignal): Promise<void> {
+  const worker = startWorker({ kind, path });
+  try {
+    const exit = once(worker, "exit");
+    const [status] = await (signal === undefined ? exit : untilCanceled(exit, signal));
+    if (status !== 0) throw new Error(`the thread that examines it has exited with status ${status}`);
+  } finally {
+    await worker.terminate();
+  }
+}
+
+export const NODE_INSPECTOR: Inspector = {
+  adopt: (path) => inspectInWorker("adopt", path),
+  check: (path, signal) => inspectInWorker("check", path, signal),
+};

@@ -1,0 +1,55 @@
+// The shared memory through which the main thread watches and interrupts a worker that is too busy for messages.
+import type { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { Code, sqliteError } from "../engine/codes.js";
+
+/** In one request. */
+export const MOST_TASKS = 256;
+const TASK = 0;
+const STATEMENTS = 1;
+const FIRST_GONE = 2;
+
+export class Signals {
+  readonly words: Int32Array;
+
+  constructor(words: Int32Array = new Int32Array(new SharedArrayBuffer(4 * (FIRST_GONE + MOST_TASKS)))) {
+    this.words = words;
+  }
+
+  /** The index of the task that is running, or -1. */
+  get task(): number {
+    return Atomics.load(this.words, TASK) - 1;
+  }
+
+  /** Changes whenever a statement begins. */
+  get statements(): number {
+    return Atomics.load(this.words, STATEMENTS);
+  }
+
+  beginStatement(task: number): void {
+    Atomics.add(this.words, STATEMENTS, 1);
+    Atomics.store(this.words, TASK, task + 1);
+  }
+
+  endTask(): void {
+    Atomics.store(this.words, TASK, 0);
+  }
+
+  isGone(task: number): boolean {
+    return Atomics.load(this.words, FIRST_GONE + task) !== 0;
+  }
+
+  setGone(task: number, isGone: boolean): void {
+    Atomics.store(this.words, FIRST_GONE + task, Number(isGone));
+  }
+}
+
+export function timedOut(timeoutMs: number): SqlError {
+  return sqliteError(
+    Code.INTERRUPT,
+    `the statement was interrupted after ${timeoutMs} ms: make it faster, raise statementTimeoutMs, or run it in exclusively()`,
+  );
+}
+
+export function abandoned(): SqlError {
+  return sqliteError(Code.INTERRUPT, "the statement was interrupted, because its client has gone");
+}

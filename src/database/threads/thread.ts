@@ -1,0 +1,169 @@
+// One worker, as the main thread sees it. It gets one request at a time. A statement normally ends itself when its time
+// is up or its client has gone; if it is stuck in one call of a function, the worker is terminated.
+import { assert } from "../../base/assert.js";
+import type { Clock } from "../../base/clock.js";
+import { messageOf } from "../../base/thrown.js";
+import type { Client } from "../../sqlite/database/sessions/call.js";
+import { busy, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { Code, sqliteError } from "../engine/codes.js";
+import type { Piece } from "../pages/changes/overlay.js";
+import { errorOf, type Notice, type Ran, type Reply, type Request, type Run } from "./messages.js";
+import type { ThreadPlatform, WorkerPort } from "./port.js";
+import { abandoned, Signals, timedOut } from "./signals.js";
+
+export const WATCH_MS = 50;
+/** How long a statement gets to end itself. */
+const GRACE_MS = 500;
+
+/** The worker has ended because of one task. The others of its request can run again. */
+export class FatalTask extends SqlError {
+  readonly index: number;
+
+  constructor(index: number, { code, message, rawCode }: SqlError) {
+    super(code, message, rawCode);
+    this.index = index;
+  }
+}
+
+export interface ThreadContext {
+  readonly platform: ThreadPlatform;
+  readonly clock: Clock;
+  report(fault: string, cause: unknown): void;
+}
+
+interface Call {
+  readonly request: Request;
+  /** One for each task. */
+  readonly clients: readonly Client[];
+  resolve(reply: Reply): void;
+  reject(error: SqlError): void;
+}
+
+export class Thread {
+  readonly #context: ThreadContext;
+  readonly #signals = new Signals();
+  readonly #port: WorkerPort;
+  /** The worker has the first. */
+  readonly #calls: Call[] = [];
+  #timer: unknown;
+  /** The statement that was running at the last look, and when it has to be over. */
+  #watched = { statement: 0, dueAt: 0 };
+  #ended: { readonly error: SqlError; readonly done: Promise<void> } | null = null;
+  /** The streams whose temporary objects are here. */
+  readonly tenants = new Set<number>();
+  /** How many have taken it from its pool. */
+  users = 0;
+  isBloated = false;
+  usedAt: number;
+
+  constructor(context: ThreadContext) {
+    this.#context = context;
+    this.usedAt = context.clock.now();
+    this.#port = context.platform.start(this.#signals, {
+      onReply: (reply) => this.#onReply(reply),
+      onDeath: (cause) => this.#onDeath(cause),
+    });
+  }
+
+  get isAlive(): boolean {
+    return this.#ended === null;
+  }
+
+  /** Rejects with an `SqlError`. */
+  async run(request: Run, clients: readonly Client[]): Promise<Ran> {
+    const reply = await this.#call(request, clients);
+    assert(reply.kind === "ran", "a reply fits its request");
+    this.isBloated = reply.isBloated;
+    return reply;
+  }
+
+  async nextPiece(): Promise<Piece> {
+    const reply = await this.#call({ kind: "nextPiece" }, []);
+    assert(reply.kind === "piece", "a reply fits its request");
+    return reply.piece;
+  }
+
+  tell(notice: Notice): void {
+    if (this.isAlive) this.#port.post(notice);
+  }
+
+  /** Closes the connection that it has kept for the stream, if any. */
+  drop(stream: number): void {
+    this.tenants.delete(stream);
+    this.tell({ kind: "drop", stream });
+  }
+
+  /** Its requests fail with `error`, and so do later ones. */
+  end(error = busy("the thread that had this connection has ended, and nothing was written")): Promise<void> {
+    this.#ended ??= { error, done: this.#port.terminate() };
+    this.#context.clock.cancel(this.#timer);
+    for (const call of this.#calls.splice(0)) call.reject(error);
+    return this.#ended.done;
+  }
+
+  #call(request: Request, clients: readonly Client[]): Promise<Reply> {
+    if (this.#ended !== null) return Promise.reject(this.#ended.error);
+    return new Promise((resolve, reject) => {
+      if (this.#calls.push({ request, clients, resolve, reject }) === 1) this.#postNext();
+    });
+  }
+
+  #postNext(): void {
+    const [call] = this.#calls;
+    if (call === undefined) return;
+    this.#signalGone(call);
+    this.#port.post(call.request);
+    this.#watchLater();
+  }
+
+  #signalGone({ clients }: Call): void {
+    for (const [index, { isGone }] of clients.entries()) this.#signals.setGone(index, isGone);
+  }
+
+  #onReply(reply: Reply): void {
+    const call = this.#calls.shift();
+    this.usedAt = this.#context.clock.now();
+    if (reply.kind === "failed") call?.reject(errorOf(reply.failure));
+    else call?.resolve(reply);
+    this.#postNext();
+  }
+
+  #onDeath(cause: unknown): void {
+    if (!this.isAlive) return;
+    const reason = messageOf(cause);
+    this.#context.report(`a thread of the database has failed, and is replaced: ${reason}`, cause);
+    this.#endFor(
+      this.#signals.task,
+      sqliteError(Code.INTERNAL, `the statement has made its thread fail (${reason}): simplify it`),
+    );
+  }
+
+  #endFor(task: number, error: SqlError): void {
+    if (task >= 0) this.#calls.shift()?.reject(new FatalTask(task, error));
+    void this.end();
+  }
+
+  #watchLater(): void {
+    const { clock } = this.#context;
+    this.#timer ??= clock.at(clock.now() + WATCH_MS, () => {
+      this.#timer = undefined;
+      const [call] = this.#calls;
+      if (call === undefined) return;
+      this.#watchLater();
+      this.#signalGone(call);
+      if (call.request.kind === "run") this.#endIfStuck(call.request);
+    });
+  }
+
+  #endIfStuck({ tasks }: Run): void {
+    const now = this.#context.clock.now();
+    const { statements, task } = this.#signals;
+    if (task < 0 || this.#signals.statements !== statements) return;
+    const { timeoutMs } = tasks[task]!;
+    const isGone = this.#signals.isGone(task);
+    if (this.#watched.statement !== statements)
+      this.#watched = { statement: statements, dueAt: now + timeoutMs };
+    if (isGone) this.#watched.dueAt = Math.min(this.#watched.dueAt, now);
+    if (now >= this.#watched.dueAt + GRACE_MS) this.#endFor(task, isGone ? abandoned() : timedOut(timeoutMs));
+  }
+}

@@ -1,0 +1,33 @@
+// The program of a worker. An exception ends it, and with it the engine and all that was not committed.
+import { dirname } from "node:path";
+import { parentPort, workerData } from "node:worker_threads";
+import { type Inspection, inspect } from "../engine/inspection.js";
+import type { WasmModule } from "../engine/wasm.js";
+import { nodeScratchDisk } from "../pages/files/node-disk.js";
+import { openPlainFile } from "../pages/files/plain-file.js";
+import { WorkerBlocks } from "../pages/sharing/worker-blocks.js";
+import { PAGE_SIZES } from "../pages/sizes.js";
+import type { Notice, Request } from "./messages.js";
+import { NODE_HOST } from "./node-host.js";
+import { Runner } from "./runner.js";
+import { Signals } from "./signals.js";
+
+export type Job =
+  | {
+      readonly kind: "serve";
+      readonly link: ConstructorParameters<typeof WorkerBlocks>[0];
+      readonly folder: string;
+      readonly signals: Int32Array;
+    }
+  | { readonly kind: Inspection; readonly path: string };
+
+const { module, job } = workerData as { module: WasmModule; job: Job };
+if (job.kind === "serve") {
+  const blocks = new WorkerBlocks(job.link);
+  const host = { ...NODE_HOST, module, blocks, disk: nodeScratchDisk(job.folder), sizes: PAGE_SIZES };
+  const runner = new Runner(host, new Signals(job.signals));
+  parentPort!.on("message", (message: Request | Notice) => {
+    const reply = runner.answer(message);
+    if (reply !== null) parentPort!.postMessage(reply);
+  });
+} else inspect(job.kind, module, openPlainFile(job.path), nodeScratchDisk(dirname(job.path)));
