@@ -2,6 +2,7 @@
 
 export type { DatabaseFetch } from "../sqlite/database/hrana/fetch-type.js";
 export type { DatabaseListener, ListenOptions } from "../sqlite/database/listen-options.js";
+export { extractDatabase } from "./extract-database.js";
 export {
   type DatabaseOptions,
   type ExclusiveConnection,

@@ -13,6 +13,7 @@ import {
 import { DatabaseFiles } from "./database-files.js";
 import type { MachineName } from "./held-table.js";
 import { damageIn, isUnreadableSchema } from "./integrity.js";
+import { refuseLoggedPages } from "./other-form.js";
 import type { Held, StateFile, StateFileOptions } from "./state-file.js";
 
 /** The estimate of what was written may be far too high, and more would slow down callers. */
@@ -113,6 +114,7 @@ export class DurableDatabase<State extends OpenState> implements DurableState {
       );
     if (this.#files !== null || this.#state === null || this.#uncommitted.length > 0)
       throw new TypeError("this state machine has been used before: create a new one for each replica");
+    refuseLoggedPages(place.dataDir, this.#owner.name);
     this.#tell = place.tell;
     const [files, state] = await DatabaseFiles.open(place, "sqlite", (path) =>
       this.#openCurrent(path, place.mustSync),

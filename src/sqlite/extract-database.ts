@@ -1,6 +1,4 @@
 // Turns a backup into an ordinary SQLite file, on which Drizzle's or Prisma's migrator can go on.
-import { rmSync } from "node:fs";
-import { open, rm } from "node:fs/promises";
 import { checkKnown } from "../base/known-options.js";
 import { decodeProgress } from "../library/machine/progress.js";
 import { SQLITE_MAGIC as MAGIC } from "../library/node/database-file.js";
@@ -9,6 +7,7 @@ import { BadBackup } from "../library/replica/snapshots/bad-backup.js";
 import { Connection } from "./connection.js";
 import { builtInDriverIfAny, checkDriver, type SqliteDriver } from "./driver.js";
 import { dropHeldTable, machineOf } from "./held-table.js";
+import { writeNewFile } from "./new-file.js";
 import { writeToolTable } from "./tool-tables.js";
 
 /** Two bytes of the header say whether a database uses a write-ahead log, which needs files beside it. */
@@ -37,11 +36,8 @@ export async function extractDatabase(
   checkKnown("extractDatabase", options, ["driver"]);
   checkDriver(options.driver);
   const driver = options.driver ?? builtInDriverIfAny();
-  await withBackup(backup, async (opened) => {
-    const file = await open(path, "wx+", 0o600);
-    const onExit = (): void => rmSync(path, { force: true });
-    process.on("exit", onExit);
-    try {
+  await withBackup(backup, (opened) =>
+    writeNewFile(path, async (file) => {
       for await (const chunk of opened.state()) await file.writeFile(chunk);
       const { buffer } = await file.read(Buffer.alloc(MAGIC.length), 0, MAGIC.length, 0);
       if (buffer.toString("latin1") !== MAGIC)
@@ -49,16 +45,8 @@ export async function extractDatabase(
       await file.write(WITHOUT_LOG, 0, WITHOUT_LOG.length, MODE_AT);
       if (driver === undefined) process.emitWarning(NO_DRIVER);
       else handOverToTool(driver, path);
-      await file.sync();
-    } catch (error) {
-      await file.close();
-      await rm(path);
-      throw error;
-    } finally {
-      process.off("exit", onExit);
-    }
-    await file.close();
-  });
+    }),
+  );
 }
 
 /** The tool's table replaces ours, which the tool would not keep up to date, and Prisma would report as drift. */

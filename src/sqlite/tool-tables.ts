@@ -98,12 +98,13 @@ export function toolTableOf(tool: string): { readonly table: string; readonly de
   return { table, definition: `CREATE TABLE IF NOT EXISTS ${table} (${COLUMNS[tool]})` };
 }
 
-/** The statement with which the tool would note a migration that it has run at `ranAt`. */
+/** The statement with which the tool would note a migration that it has run at `ranAt`. Only Prisma has an `id`. */
 export function notingOf(
   label: MigrationLabel,
   ranAt: number,
+  id: string = randomUUID(),
 ): { readonly sql: string; readonly values: readonly (string | number)[] } {
-  const row = rowOf(label, ranAt);
+  const row = rowOf(label, ranAt, id);
   const names = Object.keys(row);
   const sql = `INSERT INTO ${toolTableOf(label.tool).table} (${names.join(", ")}) VALUES (${names.map(() => "?").join(", ")})`;
   return { sql, values: Object.values(row) };
@@ -122,11 +123,12 @@ const COLUMNS: Readonly<Record<string, string>> = {
 function rowOf(
   { tool, name, hash, writtenAt }: MigrationLabel,
   ranAt: number,
+  id: string,
 ): Record<string, string | number> {
   if (tool === TOOLS.drizzle) return { hash, created_at: writtenAt };
   if (tool === TOOLS.drizzle1) return { hash, created_at: writtenAt, name };
   return {
-    id: randomUUID(),
+    id,
     checksum: hash,
     migration_name: name,
     started_at: ranAt,

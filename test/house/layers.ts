@@ -24,7 +24,7 @@ const inSource = (text: string): string[] => words(text).map((name) => `src/${na
 
 export const LAYOUT: Layout = {
   imports: {
-    "src/cli": inSource("server objects sqlite client library playground transport base"),
+    "src/cli": inSource("server objects database sqlite client library playground transport base"),
     "src/server": inSource("library transport paxos base"),
     "src/testing": inSource("objects library playground paxos base"),
     "src/objects": inSource("sqlite library paxos base"),
@@ -56,6 +56,9 @@ export const LAYOUT: Layout = {
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
     "src/database": words("sessions threads engine pages"),
+    "src/database/pages": words(
+      "pages.ts proposing machine.ts store.ts plain-files.ts sharing state saved changes files sizes.ts blocks.ts",
+    ),
     "src/sqlite/database": words("hrana sessions machine statements"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),

@@ -4,12 +4,12 @@ import { stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { formatSize } from "../../base/byte-size.js";
 import { shellWord } from "../../base/shell-words.js";
+import { extractDatabase } from "../../database/extract-database.js";
 import { withPart } from "../../library/node/backup/local-files.js";
 import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/format.js";
 import { withMemberBackup } from "../../server/backup/back-up-member.js";
 import { isBolt } from "../../server/backup/bolt-file.js";
 import { type Extracted, extractSnapshot } from "../../server/backup/extract-snapshot.js";
-import { extractDatabase } from "../../sqlite/extract-database.js";
 import { StageLine } from "../client/stage-line.js";
 import { CommandFailed } from "../failures.js";
 import { counted } from "../format/counted.js";
@@ -20,7 +20,7 @@ A backup of the key-value store becomes a snapshot for etcdutl snapshot restore 
 revisions, history, leases, users and roles. If etcd needs flags to hold it, a warning names them. Instead of a backup,
 you can give the data directory of a stopped member, as with snapshot save --data-dir.
 
-A backup of synod/sqlite becomes an ordinary SQLite file.`;
+A backup of synod/database or synod/sqlite becomes an ordinary SQLite file.`;
 
 export async function extractBackup(source: string, path: string): Promise<void> {
   const kind = await kindOf(source);
@@ -53,7 +53,7 @@ async function kindOf(source: string): Promise<"member" | "store" | "embedded"> 
   const first = decodeFirstSector(head);
   if (first === null) {
     throw new CommandFailed(
-      `${source} is not a backup, or is damaged: use a file from synod snapshot save, or a backup of synod/sqlite`,
+      `${source} is not a backup, or is damaged: use a file from synod snapshot save, or a backup of synod/sqlite or synod/database`,
     );
   }
   // Only the server's backups have a trailer.

@@ -122,8 +122,9 @@ function noteMigrations(handle: Handle): void {
   handle.rows(`DROP TABLE IF EXISTS ${table}`);
   handle.rows(definition);
   for (const [index, label] of labels.entries()) {
-    // Prisma takes only the order from these times.
-    const { sql, values } = notingOf({ ...label, tool }, index + 1);
+    // Prisma takes only the order from these times, and its ids need only differ.
+    const id = `00000000-0000-4000-8000-${String(index).padStart(12, "0")}`;
+    const { sql, values } = notingOf({ ...label, tool }, index + 1, id);
     handle.rows(sql, ...values);
   }
 }

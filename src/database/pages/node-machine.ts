@@ -1,9 +1,18 @@
 // The page machine as it is shipped: in a data directory, with the usual sizes.
+
+import { refuseLoggedSql } from "../../sqlite/other-form.js";
 import { openNodeDisk } from "./files/node-disk.js";
 import { PageMachine } from "./machine.js";
 import type { Inspector } from "./plain-files.js";
 import { PAGE_SIZES } from "./sizes.js";
 
 export function nodePageMachine(inspector: Inspector): PageMachine {
-  return new PageMachine({ openDisk: openNodeDisk, sizes: PAGE_SIZES, inspector });
+  return new PageMachine({
+    openDisk(place) {
+      refuseLoggedSql(place.dataDir);
+      return openNodeDisk(place);
+    },
+    sizes: PAGE_SIZES,
+    inspector,
+  });
 }

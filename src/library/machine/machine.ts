@@ -272,8 +272,8 @@ export interface DurableState {
    */
   readonly commitAfter?: { readonly bytes: number; readonly ms: number } | undefined;
   /**
-   * While more bytes than this are uncommitted, the replica executes nothing, and refuses its callers' commands. Without
-   * it, the replica refuses them above 64 MiB, but still executes those of other replicas. At least `commitAfter.bytes`.
+   * While more bytes than this are uncommitted, the replica executes nothing, and refuses its callers' commands. It
+   * must be at least `commitAfter.bytes`. By default, the replica refuses them above 64 MiB, and goes on executing.
    */
   readonly pauseAboveBytes?: number | undefined;
   /**

@@ -1,5 +1,5 @@
 // Gets the changes of an overlay into the log, as one entry or piece by piece, and says what has become of them.
-// Rule 5: `applied` and `skipped` come from executing the entry here. Only the last entry can leave the outcome unknown.
+// Rule 5: `applied` and `skipped` come from executing the entry here. Only the last entry can be `unknown`.
 import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { isNoSpace } from "../../../base/no-space.js";
@@ -17,6 +17,7 @@ import type { Entry, PieceEntry } from "../changes/entry.js";
 import type { Changes, Piece } from "../changes/overlay.js";
 import { type PageReplica, storeOf } from "../machine.js";
 import type { Staged } from "../saved/summary.js";
+import type { PageStore } from "../store.js";
 import { checkOwnRoom, checkRoomOfMajority, roomNeeded } from "./room.js";
 
 /** While the disk is behind, an entry is offered again at this interval, for at most that long. */
@@ -75,6 +76,7 @@ async function proposeAll(replica: PageReplica, proposal: Proposal): Promise<boo
   if (!piece.isLast) await checkRoomOfMajority(replica, room);
   let number = 0;
   for (; !piece.isLast; number += 1) {
+    await untilSaved(replica, store);
     // Only one is in flight, because a change of leader can reorder commands. The next one is encoded meanwhile.
     const [staged, next] = await Promise.allSettled([
       stage(replica, { kind: "piece", id, base, number, patches: piece.patches }, signal),
@@ -88,6 +90,15 @@ async function proposeAll(replica: PageReplica, proposal: Proposal): Promise<boo
   // The machine sets the time when it encodes the entry.
   const ending = { time: 0, size: changes.size, grows: room > 0, tables };
   return propose(replica, { kind: "commit", id, base, number, patches: piece.patches, ...ending }, signal);
+}
+
+/** Holds a piece back well before execution would pause, so that a replica with a slower disk still answers reads. */
+async function untilSaved(replica: PageReplica, store: PageStore): Promise<void> {
+  const { saveBytes, mostUnsavedBytes } = store.sizes;
+  const mayGoOn = (): boolean =>
+    store.uncommittedBytes() <= Math.max(saveBytes, mostUnsavedBytes / 2) || replica.lackOfSpace !== null;
+  const deadline = replica.clock.now() + PATIENCE_MS;
+  while (replica.isOpen && !mayGoOn() && replica.clock.now() < deadline) await pause(replica, AGAIN_MS);
 }
 
 async function stage(

@@ -24,11 +24,14 @@ export async function recover(
   const numbers = [...new Set(names.flatMap((name) => generationOf(name) ?? []))].sort((a, b) => b - a);
   let found: StoredState | null = null;
   for (const number of numbers) {
-    if (!(["pages", "intent"] as const).every((kind) => names.includes(nameOf(number, kind)))) continue;
+    if (!names.includes(nameOf(number, "pages"))) continue;
     const generation = new Generation(disk, number);
     try {
       found = await load(generation, sizes);
       if (found !== null) break;
+      // A first save was interrupted, or both heads are lost. In that case, nothing else here has the rows.
+      const isOnlyCopy = numbers.length === 1 && !names.includes(DAMAGED_NAME);
+      if (isOnlyCopy && (await (await generation.file("pages")).size()) > 0) await setAside(generation);
     } catch (error) {
       if (!(error instanceof Damaged)) throw error;
       await setAside(generation);

@@ -1,4 +1,4 @@
-// The state as a stream, for backups and for other replicas: a mark, the summary, the plain file, and the staged blocks.
+// The state as a stream, for backups and other replicas: a mark, the summary, the plain file, and the staged blocks.
 import { ByteReader, ByteWriter, u32At } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
 import { BLOCK_BYTES, blockCount } from "../blocks.js";

@@ -11,8 +11,8 @@ import { exists, renameFile } from "./file-names.js";
 import { NodeDisk } from "./node-disk.js";
 import { memberDataIn } from "./whole-directory.js";
 
-/** Where the machines of `synod/sqlite` and `synod/objects` keep their states. */
-const MACHINE_FOLDERS = ["objects", "sqlite"];
+/** Where the machines of `synod/sqlite`, `synod/database` and `synod/objects` keep their states. */
+const MACHINE_FOLDERS = ["objects", "sqlite", "database"];
 const SHARDS_FOLDER = "shards";
 
 /** A member's data directory, and the folders directly in it. */

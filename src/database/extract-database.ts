@@ -1,0 +1,22 @@
+// Turns a backup into an ordinary SQLite file.
+import { withBackup } from "../library/node/embedded-storage.js";
+import { extractDatabase as extractOtherForm } from "../sqlite/extract-database.js";
+import { writeNewFile } from "../sqlite/new-file.js";
+import { ChunkReader } from "./pages/files/chunk-reader.js";
+import { plainFileIn, SNAPSHOT_MARK } from "./pages/state/snapshot-format.js";
+
+/**
+ * Writes the database in `backup`, a file with the pieces of `snapshot()`, to the new file `path`. It also takes the
+ * backups of `synod/sqlite`. Rejects with `BadBackup` if the backup is damaged or of another state machine, and with
+ * the code `EEXIST` if `path` exists.
+ */
+export function extractDatabase(backup: string, path: string): Promise<void> {
+  return withBackup(backup, (opened) =>
+    ChunkReader.over(opened.state(), async (reader) => {
+      if (!(await reader.startsWith(SNAPSHOT_MARK))) return extractOtherForm(backup, path);
+      return writeNewFile(path, async (file) => {
+        for await (const chunk of plainFileIn(reader)) await file.writeFile(chunk);
+      });
+    }),
+  );
+}
