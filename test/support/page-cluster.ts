@@ -58,6 +58,7 @@ export interface PageClusterOptions {
   readonly seed?: number;
   readonly replicas?: number;
   readonly sizes?: PageSizes;
+  readonly requestTimeoutMs?: number;
   /** Gets each life, to build on it as the product does. */
   readonly onStart?: (life: PageLife) => void;
 }
@@ -159,7 +160,7 @@ export class PageCluster {
     const members = this.ids.map((each) => ({ id: each, address: `replica-${each}:1` }));
     const replica: PageReplica = host.virtual.boot(process, {
       cluster: defaultConfig("test", members),
-      checksReplay: true,
+      requestTimeoutMs: this.#options.requestTimeoutMs ?? 6000,
       openStorage: async (prepare) => {
         await prepare(logDisk);
         const tell = (fault: string): void => this.#noteStop(id, new StateCorrupt(fault));

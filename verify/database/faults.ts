@@ -1,6 +1,7 @@
 // What happens to the processes, disks and links of a cluster with pages. Each fault is over when its promise resolves.
 import assert from "node:assert/strict";
 import { BLOCK_BYTES } from "../../src/database/pages/blocks.js";
+import type { Entry } from "../../src/database/pages/changes/entry.js";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { FOLDER } from "../../test/support/page-disk.js";
 import type { Dice } from "../server/world/dice.js";
@@ -13,6 +14,9 @@ export const FAULT_SITUATIONS = [
   "a disk is full",
   "an overwrite finds no space",
 ] as const;
+
+/** Short, so that an outcome becomes unknown without a long wait. */
+export const REQUEST_TIMEOUT_MS = 2000;
 
 type Reach = (situation: (typeof FAULT_SITUATIONS)[number]) => void;
 
@@ -41,12 +45,25 @@ export class Faults {
       close: () => this.#close(id),
       stall: () => this.#stall(id),
       cut: () => this.#cut(id),
+      loseCommit: () => this.#loseCommit(),
+      catchUp: () => this.#catchUpBetweenPieces(id),
       fill: () => Promise.all((dice.chance(0.3) ? ids : [id]).map((each) => this.#fill(each))),
       refuse: () => this.#refuseWrites(id),
       damage: () => this.#damage(this.#rotting),
     };
     return faults[
-      dice.weighted({ crash: 6, blackout: 2, close: 1, stall: 1, cut: 3, fill: 3, refuse: 1, damage: 2 })
+      dice.weighted({
+        crash: 6,
+        blackout: 2,
+        close: 1,
+        stall: 1,
+        cut: 2,
+        loseCommit: 4,
+        catchUp: 2,
+        fill: 3,
+        refuse: 2,
+        damage: 2,
+      })
     ]();
   }
 
@@ -110,6 +127,50 @@ export class Faults {
     this.#world.heal();
   }
 
+  /** A writer is cut off just as its commit sets out, until another has taken its place. */
+  async #loseCommit(): Promise<void> {
+    const isOfSchema = this.#dice.chance(0.5);
+    await this.#beforeProposal(
+      (entry) => entry.kind === "commit" && (entry.tables === null || !isOfSchema),
+      async (id) => void this.#world.sleep(this.#dice.pick([0, 0, 0.5])).then(() => this.#world.isolate(id)),
+    );
+    await this.#world.sleep(this.#dice.pick([0.8, 1.1]) * REQUEST_TIMEOUT_MS);
+    this.#world.heal();
+  }
+
+  /** A replica that has been away for long comes back in the middle of a large transaction. */
+  async #catchUpBetweenPieces(id: number): Promise<void> {
+    this.#world.isolate(id);
+    await this.#world.sleep(2500);
+    await this.#beforeProposal(
+      (entry) => entry.kind !== "abort" && entry.number > 0,
+      () => {
+        this.#world.heal();
+        return this.#world.sleep(500);
+      },
+    );
+    this.#world.heal();
+  }
+
+  /** If a replica proposes a fitting entry within a second, that waits for `act`. */
+  async #beforeProposal(fits: (entry: Entry) => boolean, act: (id: number) => Promise<void>): Promise<void> {
+    let isArmed = true;
+    const acted = new Promise<void>((resolve) => {
+      for (const { id, replica } of this.#world.serving) {
+        const propose = replica.propose.bind(replica);
+        replica.propose = (entry) => {
+          if (!isArmed || !fits(entry)) return propose(entry);
+          isArmed = false;
+          return act(id)
+            .then(resolve)
+            .then(() => propose(entry));
+        };
+      }
+    });
+    await Promise.race([acted, this.#world.sleep(1000)]);
+    isArmed = false;
+  }
+
   async #fill(id: number): Promise<void> {
     const { memory } = this.#world.disk(id);
     this.hasFilledDisk = true;
@@ -126,8 +187,9 @@ export class Faults {
   async #refuseWrites(id: number): Promise<void> {
     const { disk } = this.#world.life(id);
     this.hasFilledDisk = true;
+    const kind = this.#dice.pick([".pages", ".sums", ".sums", ".journal", ".intent", ".head"]);
     disk.refusesWrite = (path) => {
-      const isRefused = this.#dice.chance(0.15);
+      const isRefused = path.includes(kind) && this.#dice.chance(0.5);
       if (isRefused && path.endsWith(".sums")) this.#reach("an overwrite finds no space");
       return isRefused;
     };

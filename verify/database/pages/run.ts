@@ -18,7 +18,7 @@ import { StateClosed, StateCorrupt } from "../../../src/library/machine/machine.
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
 import { Dice } from "../../server/world/dice.js";
-import { FAULT_SITUATIONS, Faults } from "../faults.js";
+import { FAULT_SITUATIONS, Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import {
   checkLog,
   contentOf,
@@ -60,7 +60,12 @@ export class PagesRun {
   constructor(seed: number) {
     this.#dice = new Dice(seed + 2 ** 32);
     const onStart = (life: PageLife): void => watchMachine(this.#world, life, this.#reach);
-    this.#world = new PageCluster({ seed, sizes: tinySizes(this.#dice), onStart });
+    this.#world = new PageCluster({
+      seed,
+      sizes: tinySizes(this.#dice),
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      onStart,
+    });
     this.#faults = new Faults(this.#world, this.#dice, this.#reach);
   }
 

@@ -1,0 +1,110 @@
+// One client of the search. Each of its acts takes a new stream: for a batch, a script, a migration, or for a while.
+import { Failure, type TestClient } from "../../../src/sqlite/database/client-for-tests.js";
+import { sqlErrorOf } from "../../../src/sqlite/database/sessions/sessions.js";
+import { splitScript } from "../../../src/sqlite/database/statements/statement.js";
+import { marked, SQL_ERRORS } from "./history.js";
+import { DONE, failed, resultOf } from "./native.js";
+import type { Server, Stage } from "./stage.js";
+import { type Drawn, plain } from "./statements.js";
+import { asFailure, StreamUser, saysUndone } from "./stream-user.js";
+
+/** What may come before the first word of a statement in a generated script. */
+const LEADING_COMMENTS = /^(?:\s|--.*|\/\*.*?\*\/)*/;
+
+export function statementsIn(script: string): Drawn[] {
+  return splitScript(script).map((sql) => plain(sql.replace(LEADING_COMMENTS, "")));
+}
+
+export class Client {
+  readonly #stage: Stage;
+  readonly #number: number;
+
+  constructor(stage: Stage, number: number) {
+    this.#stage = stage;
+    this.#number = number;
+  }
+
+  async act(server: Server): Promise<void> {
+    const { dice, statements, hasMigrators } = this.#stage;
+    const some = (draw: () => Drawn): Drawn[] => Array.from({ length: 1 + dice.below(3) }, draw);
+    const acts = {
+      stream: () => new StreamUser(this.#stage, this.#number, server.client.stream()).use(),
+      batch: () =>
+        this.batch(
+          server.client,
+          some(() => statements.any(false)),
+          true,
+        ),
+      script: () =>
+        this.#script(
+          server.client,
+          some(() => statements.write()),
+        ),
+      migration: () => this.#migrate(server.client),
+      exclusive: () => this.#exclusively(server),
+    };
+    await acts[
+      dice.weighted({ stream: 10, batch: 4, script: 4, migration: 1, exclusive: Number(hasMigrators) })
+    ]();
+  }
+
+  /** Resolves with whether it has committed. */
+  async batch(client: TestClient, drawn: readonly Drawn[], hasForeignKeys: boolean): Promise<boolean> {
+    const transaction = this.#stage.history.begin(this.#number, {});
+    const begin = `PRAGMA foreign_keys = ${Number(hasForeignKeys)}; BEGIN`;
+    const literals = [...drawn.map(({ literal }) => literal), "COMMIT"];
+    const queries = drawn.map(({ sql, args }) => ({ sql: marked(this.#number, sql), args }));
+    const outcomes = await client.batch(queries, hasForeignKeys).catch((error) => [asFailure(error)]);
+    const last = outcomes.at(-1);
+    if (last instanceof Failure && !SQL_ERRORS.includes(last.code)) {
+      const whole = [begin, ...literals].join(";");
+      this.#stage.excuse(last, whole);
+      transaction.lost = { statements: [whole], code: last.code, isUndone: saysUndone(last) };
+      return false;
+    }
+    transaction.seen.push({ sql: begin, method: "script", result: DONE });
+    for (const [i, outcome] of outcomes.entries()) {
+      const sql = literals[i]!;
+      const result =
+        outcome instanceof Failure ? failed(outcome) : resultOf(sql, outcome.rows, outcome.changes);
+      transaction.seen.push({ sql, method: "execute", result });
+    }
+    if (last instanceof Failure) return false;
+    transaction.seen.push({ sql: "COMMIT", method: "script", result: DONE });
+    return true;
+  }
+
+  /** Each statement commits by itself, so only `SQLITE_BUSY` says that none has. */
+  async #script(client: TestClient, drawn: readonly Drawn[]): Promise<void> {
+    const transaction = this.#stage.history.begin(this.#number, {});
+    const statements = drawn.map(({ literal }) => literal);
+    const sql = statements.map((each) => `${each} ${marked(this.#number, "")}`).join(";");
+    const failure = await client.script(sql).then(() => null, asFailure);
+    if (failure === null || SQL_ERRORS.includes(failure.code))
+      transaction.seen.push({ sql, method: "script", result: failure === null ? DONE : failed(failure) });
+    else {
+      this.#stage.excuse(failure, sql);
+      transaction.lost = { statements, code: failure.code, isUndone: failure.code === "SQLITE_BUSY" };
+    }
+  }
+
+  async #migrate(client: TestClient): Promise<void> {
+    const { sql, rebuilds, undo } = this.#stage.statements.schema.change();
+    if (!(await this.batch(client, statementsIn(sql), !rebuilds))) undo();
+  }
+
+  async #exclusively(server: Server): Promise<void> {
+    let work = Promise.resolve();
+    try {
+      await server.exclusively((shared) => {
+        work = new StreamUser(this.#stage, this.#number, shared.stream()).use();
+        // The product may answer an error of the work by running it again.
+        return work.catch((error: Error) => this.#stage.world.fail(error));
+      });
+      this.#stage.reach("a migrator has one connection");
+    } catch (error) {
+      this.#stage.excuse(error instanceof Failure ? error : sqlErrorOf(error), "exclusively");
+    }
+    await work;
+  }
+}

@@ -1,0 +1,177 @@
+// What the clients have seen, and the check of strict serializability. The log has no SQL, so the threads' messages
+// suggest where each transaction belongs. That order must respect real time, and in it native SQLite, with one
+// connection for each stream, must give every result that a client has seen.
+import assert from "node:assert/strict";
+import { FIRST_ID, type StateId } from "../../../src/database/pages/blocks.js";
+import type { CommitEntry } from "../../../src/database/pages/changes/entry.js";
+import type { Task, TaskResult } from "../../../src/database/threads/messages.js";
+import type { Executed } from "../../../test/support/page-cluster.js";
+import { NativeConnection } from "./native.js";
+
+/** The errors that native SQLite must give too. Any other needs a fault to explain it. */
+export const SQL_ERRORS = ["SQLITE_ERROR", "SQLITE_CONSTRAINT", "SQLITE_MISMATCH", "SQLITE_READONLY"];
+
+interface Seen {
+  /** With its values written into it. */
+  readonly sql: string;
+  readonly method: "execute" | "script";
+  readonly result: string;
+}
+
+/** A thread has run a part of a transaction. */
+interface Sighting {
+  readonly base: StateId;
+  readonly draft: StateId | null;
+  readonly result: TaskResult;
+  /** Counts all sightings. */
+  readonly order: number;
+}
+
+/** Also a single statement, or a script whose statements travel together. */
+export interface Transaction {
+  /** Identifies its stream. */
+  readonly stream: object;
+  /** How many entries had committed when it began. */
+  readonly from: number;
+  readonly seen: Seen[];
+  readonly sightings: Sighting[];
+  /** The statements of its last call, if a fault has ended that, and whether the error says that nothing is written. */
+  lost: { readonly statements: readonly string[]; readonly code: string; readonly isUndone: boolean } | null;
+}
+
+interface Placed {
+  readonly transaction: Transaction;
+  readonly sighting: Sighting;
+  /** Whether it is a part of an entry that was applied. */
+  readonly isInEntry: boolean;
+}
+
+/** The same for all statements of a client, so that the engine can cache them. */
+export function marked(client: number, sql: string): string {
+  return `/* client ${client} */ ${sql}`;
+}
+
+export class History {
+  readonly #log: readonly Executed[];
+  readonly #transactions: Transaction[] = [];
+  /** A client has one at a time. */
+  readonly #latest = new Map<number, Transaction>();
+  readonly #connections = new Map<object, NativeConnection>();
+  #sightings = 0;
+
+  constructor(log: readonly Executed[]) {
+    this.#log = log;
+  }
+
+  get #commits(): CommitEntry[] {
+    return this.#log.flatMap(({ entry, isApplied }) => (isApplied && entry.kind === "commit" ? entry : []));
+  }
+
+  begin(client: number, stream: object): Transaction {
+    const transaction: Transaction = {
+      stream,
+      from: this.#commits.length,
+      seen: [],
+      sightings: [],
+      lost: null,
+    };
+    this.#transactions.push(transaction);
+    this.#latest.set(client, transaction);
+    return transaction;
+  }
+
+  noteRun({ queries }: Task, result: TaskResult, base: StateId, draft: StateId | null): void {
+    const client = Number(/client (\d+)/.exec(queries.map(({ sql }) => sql).join())?.[1]);
+    this.#sightings += 1;
+    this.#latest.get(client)?.sightings.push({ base, draft, result, order: this.#sightings });
+  }
+
+  /** Call this once, when all clients have ended. It leaves the final state in a new file at `path`. */
+  check(path: string): void {
+    const commits = this.#commits;
+    const states = [FIRST_ID, ...commits.map(({ id }) => id)];
+    const placed = this.#transactions.flatMap((each) => place(each, states) ?? []);
+    placed.sort((a, b) => a.sighting.order - b.sighting.order);
+    const observer = this.#connectionOf(this, path);
+    let before = observer.dump();
+    try {
+      for (const [position, state] of states.entries()) {
+        const here = placed.filter(({ sighting }) => sighting.base === state);
+        for (const each of here) if (!each.isInEntry) this.#replay(each, path);
+        for (const each of here) if (each.isInEntry) this.#replay(each, path);
+        const after = observer.dump();
+        const { tables = [] } = commits[position] ?? {};
+        const unnamed = Object.keys(after).filter(
+          (name) => after[name] !== before[name] && !tables?.includes(name),
+        );
+        assert.ok(
+          tables === null || unnamed.length === 0,
+          `namesTables: an entry for ${tables} changes ${unnamed}`,
+        );
+        before = after;
+      }
+    } finally {
+      for (const connection of this.#connections.values()) connection.close();
+    }
+  }
+
+  #connectionOf(stream: object, path: string): NativeConnection {
+    const connection = this.#connections.get(stream) ?? new NativeConnection(path);
+    this.#connections.set(stream, connection);
+    return connection;
+  }
+
+  #replay({ transaction, sighting, isInEntry }: Placed, path: string): void {
+    const { stream, seen, lost } = transaction;
+    const connection = this.#connectionOf(stream, path);
+    // SQLite would otherwise compile the first statement against the schema that this connection has last seen.
+    connection.rows("SELECT 1 FROM sqlite_schema LIMIT 1");
+    for (const { sql, method, result } of seen) {
+      const native = connection[method](sql);
+      if (native !== result)
+        assert.fail(
+          `likeSqlite: ${sql} gives ${short(result)} instead of ${short(native)}, in ${described(transaction)}`,
+        );
+    }
+    const { hasCommitted, results, failure } = sighting.result;
+    if (lost !== null && isInEntry && hasCommitted) {
+      assert.ok(
+        !lost.isUndone,
+        `keepsRollbacks: it is committed despite ${lost.code}: ${described(transaction)}`,
+      );
+      const count = results.length + Number(failure !== null && SQL_ERRORS.includes(failure.code));
+      connection.script(lost.statements.slice(0, count).join(";"));
+    }
+    connection.script("ROLLBACK");
+  }
+}
+
+/** Null for a transaction that has neither seen nor changed anything. */
+function place(transaction: Transaction, states: readonly StateId[]): Placed | null {
+  const { sightings, seen, lost, from } = transaction;
+  const isApplied = ({ draft }: Sighting): boolean => draft !== null && states.includes(draft);
+  const check = (isRight: boolean, problem: string): void => {
+    if (!isRight) assert.fail(`${problem}: ${described(transaction)}`);
+  };
+  const commits = sightings.filter((each) => each.result.hasCommitted && isApplied(each));
+  check(commits.length <= 1, "commitsOnce: it is in the log twice");
+  if (commits.length === 0 && seen.every(({ sql }) => sql.startsWith("BEGIN"))) return null;
+  const sighting = commits[0] ?? sightings.at(-1);
+  assert.ok(sighting !== undefined, `no thread has run ${described(transaction)}`);
+  check(
+    lost !== null || !sighting.result.hasCommitted || commits.length === 1,
+    "keepsCommits: it is not in the log",
+  );
+  check(states.indexOf(sighting.base) >= from, "seesLatest: it has run on an earlier state than its start");
+  return { transaction, sighting, isInEntry: isApplied(sighting) };
+}
+
+function short(text: string): string {
+  return text.slice(0, 300);
+}
+
+function described({ seen, lost }: Transaction): string {
+  return [...seen.map(({ sql, result }) => `${sql} -> ${result}`), ...(lost?.statements ?? [])]
+    .map(short)
+    .join("; ");
+}

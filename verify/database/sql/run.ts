@@ -1,0 +1,111 @@
+// One run of `openDatabase`: clients on all replicas, first undisturbed, then under all faults, and undisturbed again.
+// Afterwards native SQLite checks what they have seen, and the file of each replica.
+import assert from "node:assert/strict";
+import { rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { isBusy } from "../../../src/library/replica/calls/errors.js";
+import { Topic } from "../../../src/library/replica/calls/questions.js";
+import { encodeLockRequest, Wish } from "../../../src/sqlite/database/sessions/lock-keeper.js";
+import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
+import { Client, statementsIn } from "./client.js";
+import { NativeConnection } from "./native.js";
+import type { Stage } from "./stage.js";
+
+const CLIENTS = 5;
+const FAULTS = 4;
+
+export function run(stage: Stage): Promise<void> {
+  const { world, servers, statements, reach } = stage;
+  const clients = Array.from({ length: CLIENTS }, (_, number) => new Client(stage, number));
+  const actOnce = (): Promise<unknown> => Promise.all(clients.map((client) => actSomewhere(stage, client)));
+  return world.run(async () => {
+    assert.ok(await clients[0]!.batch(servers.get(1)!.client, statementsIn(statements.firstScript()), true));
+    await actOnce();
+    await disturbed(stage, clients);
+    await untilMended(world, reach);
+    // A question about the lock may have got lost, and is asked again only when it expires.
+    await world.sleep(world.life(1).replica.options.requestTimeoutMs);
+    stage.isCalm = true;
+    await actOnce();
+    // What a replica no longer needs goes with its next save.
+    assert.ok(await clients[0]!.batch(servers.get(1)!.client, statementsIn("CREATE TABLE last (a)"), true));
+    await untilMended(world, reach);
+    judge(stage);
+  });
+}
+
+async function actSomewhere({ world, dice, servers }: Stage, client: Client): Promise<void> {
+  const { serving } = world;
+  if (serving.length > 0) await client.act(servers.get(dice.pick(serving).id)!);
+}
+
+async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void> {
+  const { dice, world, faults } = stage;
+  stage.isCalm = false;
+  let isOver = false;
+  const work = async (client: Client): Promise<void> => {
+    for (; !isOver; await world.sleep(dice.pick([1, 1, 50, 400]))) await actSomewhere(stage, client);
+  };
+  const disturb = async (): Promise<void> => {
+    for (let i = 0; i < FAULTS; i += 1) {
+      await world.sleep(dice.below(300));
+      if (dice.chance(0.3)) await harass(stage);
+      await faults.some();
+    }
+    isOver = true;
+  };
+  await Promise.all([disturb(), ...clients.map(work)]);
+}
+
+/** For a while, workers die, and the leader keeps taking the lock away without telling its holder. */
+async function harass({ dice, world, servers }: Stage): Promise<void> {
+  for (let i = 0; i < 100; i += 1) {
+    await world.sleep(dice.below(12));
+    const from = dice.pick(world.ids);
+    if (dice.chance(0.03)) servers.get(from)!.killWorker();
+    const question = encodeLockRequest({
+      from,
+      wish: Wish.release,
+      number: Number.MAX_SAFE_INTEGER,
+      leaseMs: 0,
+    });
+    if (world.leader === 0) continue;
+    const { replica } = world.life(world.leader);
+    replica.askLeader(question, { topic: Topic.writeLock }).catch((error: Error) => {
+      if (!isBusy(error)) world.fail(error);
+    });
+  }
+}
+
+function judge({ world, history, reach }: Stage): void {
+  checkLog(world.log, reach);
+  if (
+    world.log.some(({ entry, isApplied }) => entry.kind === "commit" && entry.tables === null && !isApplied)
+  )
+    reach("a change of the schema is skipped");
+  const folder = scratchFolder();
+  history.check(join(folder, "native"));
+  const expected = intactContent(join(folder, "native"));
+  for (const life of world.serving) {
+    const path = join(folder, `replica-${life.id}`);
+    writeFileSync(path, fileAtRest(world, life));
+    assert.deepEqual(
+      intactContent(path),
+      expected,
+      `savesAll: replica ${life.id} has other rows than native SQLite`,
+    );
+  }
+  rmSync(folder, { recursive: true });
+}
+
+function intactContent(path: string): Record<string, string> {
+  const connection = new NativeConnection(path);
+  try {
+    const verdict = String(connection.rows("PRAGMA integrity_check"));
+    assert.equal(verdict, "ok", `staysIntact: ${path}: ${verdict}`);
+    return connection.dump();
+  } finally {
+    connection.close();
+  }
+}

@@ -1,0 +1,23 @@
+// What a campaign of `sim:database` must come across, or it has not tried what it claims to.
+import { FAULT_SITUATIONS } from "../faults.js";
+import { MACHINE_SITUATIONS } from "../machine-checks.js";
+
+export const SQL_SITUATIONS = [
+  ...FAULT_SITUATIONS,
+  ...MACHINE_SITUATIONS,
+  "a read runs in place",
+  "a read runs in a worker",
+  "transactions share an entry",
+  "a statement fails, and still commits",
+  "a change of the schema is skipped",
+  "a worker is killed",
+  "a migrator has one connection",
+  "a stream goes on after a fault",
+  "a client gets SQLITE_BUSY",
+  "a client gets SQLITE_FULL",
+  "a client gets SQLITE_ABORT",
+  "a client gets SQLITE_INTERRUPT",
+  "a client gets OUTCOME_UNKNOWN",
+] as const;
+
+export type Situation = (typeof SQL_SITUATIONS)[number];

@@ -1,0 +1,164 @@
+// The replicas of a run with the shipped sessions and engine, and what its clients share.
+import assert from "node:assert/strict";
+import { Random } from "../../../src/base/random.js";
+import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
+import { Sessions } from "../../../src/database/sessions/sessions.js";
+import type { Ran, Run } from "../../../src/database/threads/messages.js";
+import type { ThreadPlatform } from "../../../src/database/threads/port.js";
+import { SimulatedThreads } from "../../../src/database/threads/threads-for-tests.js";
+import { Failure, TestClient } from "../../../src/sqlite/database/client-for-tests.js";
+import { HranaService } from "../../../src/sqlite/database/hrana/service.js";
+import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
+import { Dice } from "../../server/world/dice.js";
+import { Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
+import { watchMachine } from "../machine-checks.js";
+import { tinySizes } from "../tiny-sizes.js";
+import { History } from "./history.js";
+import { type Situation, SQL_SITUATIONS } from "./situations.js";
+import { Statements } from "./statements.js";
+
+/** The code of a call whose process has ended. */
+export const CRASHED = "CRASHED";
+export const TIMEOUTS = { busyTimeoutMs: 5000, idleTransactionMs: 1000, statementTimeoutMs: 30 };
+const LIMITS = { maxAnswerBytes: 1 << 20, maxStreams: 100 };
+/** Any fault can lead to these. */
+const OF_FAULTS = [
+  "SQLITE_BUSY",
+  "SQLITE_ABORT",
+  "OUTCOME_UNKNOWN",
+
+  "CLOSED",
+  CRASHED,
+];
+
+/** One life of a replica. */
+export interface Server {
+  readonly client: TestClient;
+  exclusively(work: (client: TestClient) => Promise<void>): Promise<void>;
+  killWorker(): void;
+}
+
+export class Stage {
+  readonly reached = new Set<Situation>();
+  readonly reach = (situation: Situation): void => void this.reached.add(situation);
+  readonly dice: Dice;
+  readonly world: PageCluster;
+  readonly faults: Faults;
+  readonly history: History;
+  readonly statements: Statements;
+  readonly servers = new Map<number, Server>();
+  /** Beside exclusive work no statement has a time limit, so a run has either that or endless ones. */
+  readonly hasMigrators: boolean;
+  /** Then no call may fail, except as it would on a local file. */
+  isCalm = true;
+
+  constructor(seed: number) {
+    this.dice = new Dice(seed + 2 ** 32);
+    const onStart = (life: PageLife): void => void this.servers.set(life.id, this.#assemble(life));
+    this.world = new PageCluster({
+      seed,
+      sizes: tinySizes(this.dice),
+      requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      onStart,
+    });
+    this.faults = new Faults(this.world, this.dice, this.reach);
+    this.hasMigrators = this.dice.chance(0.5);
+    this.history = new History(this.world.log);
+    this.statements = new Statements(this.dice);
+  }
+
+  /** Throws unless a fault explains that `sql` has failed like this. */
+  excuse({ code, message }: Pick<Failure, "code" | "message">, sql: string): void {
+    const isExplained =
+      OF_FAULTS.includes(code) ||
+      (code === "SQLITE_FULL" && this.faults.hasFilledDisk) ||
+      (code === "SQLITE_INTERRUPT" && sql.includes(ENDLESS));
+    assert.ok(isExplained && !this.isCalm, `failsForReason: ${sql} gives ${code}: ${message}`);
+    const situation = SQL_SITUATIONS.find((each) => each === `a client gets ${code}`);
+    if (situation !== undefined) this.reach(situation);
+  }
+
+  #assemble(life: PageLife): Server {
+    const { dice, world } = this;
+    const { replica, pages } = life;
+    watchMachine(world, life, this.reach);
+    const threads = new SimulatedThreads({
+      clock: replica.clock,
+      random: new Random(dice.below(2 ** 32)),
+      pages,
+      sizes: world.sizes,
+      delayMs: () => dice.next() * (dice.chance(0.1) ? 20 : 0.5),
+    });
+    const sessions = new Sessions(replica, pages, this.#watched(threads), TIMEOUTS);
+    this.#watchInPlace(sessions);
+    let unreportedKills = 0;
+    replica.on("fault", ({ text, error }) => {
+      if (error === undefined) return;
+      unreportedKills -= 1;
+      if (unreportedKills < 0) world.fail(new Error(`staysWell: ${text}`, { cause: error }));
+    });
+    const clientOf = (service: Pick<HranaService, "answer">): TestClient =>
+      new TestClient((path, body) => whileAlive(life, () => service.answer("POST", path, body)));
+    return {
+      client: clientOf(new HranaService(sessions.backend("program"), LIMITS)),
+      exclusively: (work) => whileAlive(life, () => sessions.exclusively((shared) => work(clientOf(shared)))),
+      killWorker: () => {
+        if (threads.count === 0) return;
+        this.reach("a worker is killed");
+        unreportedKills += 1;
+        threads.kill();
+      },
+    };
+  }
+
+  #watched(threads: ThreadPlatform): ThreadPlatform {
+    return {
+      cores: threads.cores,
+      inPlaceHost: () => threads.inPlaceHost(),
+      start: (signals, { onReply, onDeath }) => {
+        let request: Run | undefined;
+        const port = threads.start(signals, {
+          onDeath,
+          onReply: (reply) => {
+            if (request !== undefined && reply.kind === "ran") this.#noteRun(request, reply);
+            onReply(reply);
+          },
+        });
+        return {
+          terminate: () => port.terminate(),
+          post(message) {
+            if (message.kind === "run") request = message;
+            port.post(message);
+          },
+        };
+      },
+    };
+  }
+
+  #noteRun({ tasks, snapshot, draft }: Run, { results }: Ran): void {
+    for (const [i, result] of results.entries()) this.history.noteRun(tasks[i]!, result, snapshot.id, draft);
+    const committed = results.filter(({ hasCommitted }) => hasCommitted);
+    if (draft === null) this.reach("a read runs in a worker");
+    if (committed.length > 1) this.reach("transactions share an entry");
+    if (committed.some((each) => each.results.length === 0))
+      this.reach("a statement fails, and still commits");
+  }
+
+  #watchInPlace({ context: { inPlace } }: Sessions): void {
+    const attempt = inPlace.attempt.bind(inPlace);
+    inPlace.attempt = async (task, snapshot) => {
+      const result = await attempt(task, snapshot);
+      if (result === null) return null;
+      this.history.noteRun(task, result, snapshot.id, null);
+      this.reach("a read runs in place");
+      return result;
+    };
+  }
+}
+
+function whileAlive<T>({ process, ended }: PageLife, call: () => Promise<T>): Promise<T> {
+  const crashed = ended.then(() =>
+    Promise.reject(new Failure({ code: CRASHED, message: "its process has ended" })),
+  );
+  return process.isAlive ? Promise.race([crashed, call()]) : crashed;
+}

@@ -1,0 +1,128 @@
+// Uses one stream as a program uses a connection: it keeps settings and temporary tables, and goes on after errors.
+import { Failure, type TestStream } from "../../../src/sqlite/database/client-for-tests.js";
+import { marked, SQL_ERRORS, type Transaction } from "./history.js";
+import { failed, resultOf } from "./native.js";
+import { CRASHED, type Stage, TIMEOUTS } from "./stage.js";
+import { COUNTERS, type Drawn, INERT_PRAGMAS, plain } from "./statements.js";
+
+export function asFailure(error: unknown): Failure {
+  if (error instanceof Failure) return error;
+  throw error;
+}
+
+/** Whether the error promises that its transaction is not committed. */
+export function saysUndone({ code }: Failure): boolean {
+  return code !== "OUTCOME_UNKNOWN" && code !== CRASHED;
+}
+
+export class StreamUser {
+  readonly #stage: Stage;
+  readonly #client: number;
+  readonly #stream: TestStream;
+  readonly #usesTemporary: boolean;
+  /** The counters are refused before the first write. */
+  #hasWritten = false;
+  /** After a fault, nothing says how far a statement had got, and so what the counters are. */
+  #hasMetFault = false;
+  /** A commit may still take effect, after whatever this stream would do next. */
+  #isInDoubt = false;
+
+  constructor(stage: Stage, client: number, stream: TestStream) {
+    this.#stage = stage;
+    this.#client = client;
+    this.#stream = stream;
+    this.#usesTemporary = stage.dice.chance(0.3);
+  }
+
+  async use(): Promise<void> {
+    const { dice, statements } = this.#stage;
+    const acts = {
+      single: () => this.#single(this.#draw()),
+      upkeep: () => this.#single(statements.upkeep()),
+      inert: () => this.#sendInert(),
+      writing: () =>
+        this.#transact(dice.pick(["BEGIN", "BEGIN IMMEDIATE", "SAVEPOINT outer"]), () =>
+          dice.chance(0.2) ? statements.control() : this.#draw(),
+        ),
+      reading: () => this.#transact("BEGIN TRANSACTION READONLY", () => statements.read()),
+    };
+    for (let left = 1 + dice.below(10); left > 0 && !this.#isInDoubt; left -= 1) {
+      if (this.#hasMetFault) this.#stage.reach("a stream goes on after a fault");
+      await acts[dice.weighted({ single: 10, upkeep: 2, inert: 1, writing: 4, reading: 2 })]();
+    }
+    await this.#unjudged({ type: "close" });
+  }
+
+  #draw(): Drawn {
+    const { dice, statements, isCalm, hasMigrators } = this.#stage;
+    if (!isCalm && !hasMigrators && dice.chance(0.01)) return statements.endless();
+    if (this.#hasWritten && !this.#hasMetFault && dice.chance(0.2)) return plain(COUNTERS);
+    return statements.any(this.#usesTemporary);
+  }
+
+  async #single(statement: Drawn): Promise<void> {
+    await this.#execute(this.#stage.history.begin(this.#client, this), statement);
+  }
+
+  /** Native SQLite does not get these, so any effect of theirs shows later. */
+  async #sendInert(): Promise<void> {
+    const { dice } = this.#stage;
+    await this.#unjudged(
+      dice.chance(0.5)
+        ? { type: "describe", sql: `PRAGMA foreign_keys = ${dice.below(2)}` }
+        : { type: "execute", stmt: { sql: dice.pick(INERT_PRAGMAS) } },
+    );
+  }
+
+  async #transact(begin: string, draw: () => Drawn): Promise<void> {
+    const { dice, world, history, isCalm } = this.#stage;
+    const transaction = history.begin(this.#client, this);
+    const goesOn = async (statement: Drawn): Promise<boolean> =>
+      (await this.#execute(transaction, statement)) || (transaction.lost === null && (await this.#isOpen()));
+    const pauses = begin.endsWith("READONLY") ? [0, 30, 300] : [0, 0, 2, 30];
+    let isOpen = await goesOn(plain(begin));
+    for (let left = 1 + dice.below(5); isOpen && left > 0; left -= 1) {
+      isOpen = await goesOn(draw());
+      await world.sleep(!isCalm && dice.chance(0.005) ? 1.1 * TIMEOUTS.idleTransactionMs : dice.pick(pauses));
+    }
+    const commit = begin.startsWith("SAVEPOINT") ? "RELEASE outer" : "COMMIT";
+    if (isOpen) await this.#execute(transaction, plain(dice.chance(0.8) ? commit : "ROLLBACK"));
+    if (await this.#isOpen()) await this.#unjudged({ type: "execute", stmt: { sql: "ROLLBACK" } });
+  }
+
+  async #isOpen(): Promise<boolean> {
+    return (await this.#unjudged({ type: "get_autocommit" }))?.is_autocommit === false;
+  }
+
+  /** Resolves with whether it has succeeded. */
+  async #execute(transaction: Transaction, { sql, args, literal }: Drawn): Promise<boolean> {
+    const outcome = await this.#stream.execute({ sql: marked(this.#client, sql), args }).catch(asFailure);
+    if (!(outcome instanceof Failure)) {
+      transaction.seen.push({
+        sql: literal,
+        method: "execute",
+        result: resultOf(literal, outcome.rows, outcome.changes),
+      });
+      this.#hasWritten ||= outcome.changes > 0;
+      return true;
+    }
+    if (SQL_ERRORS.includes(outcome.code))
+      transaction.seen.push({ sql: literal, method: "execute", result: failed(outcome) });
+    else {
+      this.#stage.excuse(outcome, literal);
+      transaction.lost = { statements: [literal], code: outcome.code, isUndone: saysUndone(outcome) };
+      this.#hasMetFault = true;
+      this.#isInDoubt = !saysUndone(outcome);
+    }
+    return false;
+  }
+
+  /** For a request that native SQLite does not repeat. If a fault ends it, the stream is given up. */
+  async #unjudged(request: object): Promise<{ readonly is_autocommit?: boolean } | null> {
+    const outcome = await this.#stream.pipeline(request).catch(asFailure);
+    if (!(outcome instanceof Failure)) return outcome[0];
+    this.#stage.excuse(outcome, JSON.stringify(request));
+    this.#isInDoubt = true;
+    return null;
+  }
+}
