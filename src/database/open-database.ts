@@ -180,6 +180,6 @@ function start(
 
 async function refuseMember(): Promise<never> {
   throw new TypeError(
-    "this database has no port for other replicas: save a backup, and start a cluster from it with members and restore",
+    "this database has no port for other replicas: open it again with id: 1, and with only its own address in members",
   );
 }

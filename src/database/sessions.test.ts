@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, test } from "node:test";
+import { test } from "node:test";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { Failure } from "../sqlite/database/client-for-tests.js";
@@ -38,326 +38,366 @@ async function overtake(
   cluster.heal();
 }
 
-describe("statements", () => {
-  test("other files, and what a closing stream would drop, are refused", () =>
-    onCluster(async ({ client }) => {
-      await client.script(FAMILY);
-      for (const sql of [
-        "ATTACH 'other.db' AS other",
-        "ATTACH '' AS other",
-        "VACUUM INTO 'copy.db'",
-        "SELECT count(*) FROM SQLITE_STMT",
-        "DROP TABLE parent",
-        "BEGIN",
-        "SAVEPOINT a",
-        "PRAGMA foreign_keys = OFF",
-        "PRAGMA recursive_triggers = ON",
-        "CREATE TEMP TABLE x (a)",
-        "SELECT changes()",
-        "INSERT INTO parent VALUES (last_insert_rowid())",
-      ])
-        await assert.rejects(client.execute(sql), REFUSED, sql);
-      for (const sql of [
-        "DELETE FROM child\0 WHERE 0",
-        "UPDATE sqlite_dbpage SET data = data",
-        "SELECT load_extension('x')",
-      ])
-        await assert.rejects(client.execute(sql), { code: "SQLITE_ERROR" }, sql);
-      await assert.rejects(client.execute("DELETE FROM child; SELECT 1"), { code: "SQL_MANY_STATEMENTS" });
-      await assert.rejects(client.execute("; -- nothing"), { code: "SQL_NO_STATEMENT" });
-      assert.deepEqual(await client.rows("INSERT INTO parent VALUES (5) RETURNING last_insert_rowid()"), [
-        [5n],
-      ]);
-      await client.batch(REBUILD, false);
-      assert.deepEqual(await client.rows("SELECT * FROM child"), [[1n], [2n]]);
-    }));
+test("engine attach: other files, and what a closing stream would drop, are refused", () =>
+  onCluster(async ({ client }) => {
+    await client.script(FAMILY);
+    for (const sql of [
+      "ATTACH 'other.db' AS other",
+      "ATTACH '' AS other",
+      "VACUUM INTO 'copy.db'",
+      "SELECT count(*) FROM SQLITE_STMT",
+      "DROP TABLE parent",
+      "BEGIN",
+      "SAVEPOINT a",
+      "PRAGMA foreign_keys = OFF",
+      "PRAGMA recursive_triggers = ON",
+      "CREATE TEMP TABLE x (a)",
+      "SELECT changes()",
+      "INSERT INTO parent VALUES (last_insert_rowid())",
+    ])
+      await assert.rejects(client.execute(sql), REFUSED, sql);
+    for (const sql of [
+      "DELETE FROM child\0 WHERE 0",
+      "UPDATE sqlite_dbpage SET data = data",
+      "SELECT load_extension('x')",
+    ])
+      await assert.rejects(client.execute(sql), { code: "SQLITE_ERROR" }, sql);
+    await assert.rejects(client.execute("DELETE FROM child; SELECT 1"), { code: "SQL_MANY_STATEMENTS" });
+    await assert.rejects(client.execute("; -- nothing"), { code: "SQL_NO_STATEMENT" });
+    assert.deepEqual(await client.rows("INSERT INTO parent VALUES (5) RETURNING last_insert_rowid()"), [
+      [5n],
+    ]);
+    await client.batch(REBUILD, false);
+    assert.deepEqual(await client.rows("SELECT * FROM child"), [[1n], [2n]]);
+  }));
 
-  test("pragmas that tune the file or the locks are answered, and have no effect", () =>
-    onCluster(async ({ client }, other) => {
-      await client.execute(TABLE);
-      const stream = client.stream();
-      assert.deepEqual((await stream.execute("PRAGMA locking_mode = EXCLUSIVE")).rows, [["normal"]]);
-      assert.deepEqual((await stream.execute("PRAGMA journal_mode = OFF")).rows, [["delete"]]);
-      assert.deepEqual((await stream.execute("PRAGMA hard_heap_limit = 1")).rows, [[0n]]);
-      await assert.rejects(
-        client.script("BEGIN; PRAGMA writable_schema = ON; DELETE FROM sqlite_schema"),
-        /may not be modified/,
-      );
-      const version = await client.rows("PRAGMA data_version");
-      await other.client.execute("INSERT INTO t VALUES (1)");
-      assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, [[1n]]);
-      assert.notDeepEqual(await client.rows("PRAGMA data_version"), version);
-    }));
+test("engine tuning: pragmas that tune the file or the locks are answered, and have no effect", () =>
+  onCluster(async ({ client }, other) => {
+    await client.execute(TABLE);
+    const stream = client.stream();
+    assert.deepEqual((await stream.execute("PRAGMA locking_mode = EXCLUSIVE")).rows, [["normal"]]);
+    assert.deepEqual((await stream.execute("PRAGMA journal_mode = OFF")).rows, [["delete"]]);
+    assert.deepEqual((await stream.execute("PRAGMA hard_heap_limit = 1")).rows, [[0n]]);
+    await assert.rejects(
+      client.script("BEGIN; PRAGMA writable_schema = ON; DELETE FROM sqlite_schema"),
+      /may not be modified/,
+    );
+    const version = await client.rows("PRAGMA data_version");
+    await other.client.execute("INSERT INTO t VALUES (1)");
+    assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, [[1n]]);
+    assert.notDeepEqual(await client.rows("PRAGMA data_version"), version);
+  }));
 
-  test("a pragma that is only compiled reaches no later statement", () =>
-    onCluster(async ({ client }) => {
-      for (const start of ["SELECT 1", "BEGIN"]) {
-        const stream = await client.begin(start);
-        await stream.execute("SELECT 1");
-        await stream.pipeline({ type: "describe", sql: "PRAGMA query_only = ON" });
-        assert.deepEqual((await stream.execute("PRAGMA query_only")).rows, [[0n]]);
-        await stream.close();
-      }
-      await assert.rejects(client.execute("PRAGMA foreign_keys = OFF; SELECT 1"), {
-        code: "SQL_MANY_STATEMENTS",
-      });
-      assert.deepEqual(await client.rows("PRAGMA foreign_keys"), [[1n]]);
-    }));
+test("engine described pragma: a pragma that is only compiled reaches no later statement", () =>
+  onCluster(async ({ client }) => {
+    for (const start of ["SELECT 1", "BEGIN"]) {
+      const stream = await client.begin(start);
+      await stream.execute("SELECT 1");
+      await stream.pipeline({ type: "describe", sql: "PRAGMA query_only = ON" });
+      assert.deepEqual((await stream.execute("PRAGMA query_only")).rows, [[0n]]);
+      await stream.close();
+    }
+    await assert.rejects(client.execute("PRAGMA foreign_keys = OFF; SELECT 1"), {
+      code: "SQL_MANY_STATEMENTS",
+    });
+    assert.deepEqual(await client.rows("PRAGMA foreign_keys"), [[1n]]);
+  }));
 
-  test("a ranking that was rolled back reaches no other stream", () =>
-    onCluster(async ({ client }) => {
-      await client.script(`${TABLE}; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('x')`);
-      const rank = await client.rows("SELECT rank FROM f('x')");
-      await client.script("BEGIN; INSERT INTO f (f, rank) VALUES ('rank', 'bm25(9)'); ROLLBACK");
-      assert.deepEqual(await client.rows("INSERT INTO t SELECT rank FROM f('x') RETURNING a"), rank);
-    }));
+test("engine kept ranking: a ranking that was rolled back reaches no other stream", () =>
+  onCluster(async ({ client }) => {
+    await client.script(`${TABLE}; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('x')`);
+    const rank = await client.rows("SELECT rank FROM f('x')");
+    await client.script(
+      "BEGIN; INSERT INTO f (f, rank) VALUES ('rank', 'bm25(9)'); SELECT rank FROM f('x'); ROLLBACK",
+    );
+    assert.deepEqual(await client.rows("INSERT INTO t SELECT rank FROM f('x') RETURNING a"), rank);
+  }));
 
-  test("a baton carries the stream's values to another replica, and nothing else", () =>
-    onCluster(async ({ client }, other) => {
-      const stream = client.stream();
-      await stream.pipeline({ type: "sequence", sql: `${FAMILY} PRAGMA foreign_keys = OFF` });
-      const moved = other.client.stream();
-      moved.baton = stream.baton;
-      assert.deepEqual(
-        (await moved.execute("SELECT changes(), last_insert_rowid(), * FROM pragma_foreign_keys")).rows,
-        [[2n, 2n, 0n]],
-      );
-      moved.baton += ".writable_schema=1";
-      await assert.rejects(moved.execute("SELECT 1"), { code: "STREAM_EXPIRED" });
-    }));
+test("a baton carries the stream's values to another replica, and nothing else", () =>
+  onCluster(async ({ client }, other) => {
+    const stream = client.stream();
+    await stream.pipeline({ type: "sequence", sql: `${FAMILY} PRAGMA foreign_keys = OFF` });
+    const moved = other.client.stream();
+    moved.baton = stream.baton;
+    assert.deepEqual(
+      (await moved.execute("SELECT changes(), last_insert_rowid(), * FROM pragma_foreign_keys")).rows,
+      [[2n, 2n, 0n]],
+    );
+    moved.baton += ".writable_schema=1";
+    await assert.rejects(moved.execute("SELECT 1"), { code: "STREAM_EXPIRED" });
+  }));
 
-  test("a script is cut as SQLite cuts it, and keeps what it has committed before an error", () =>
-    onCluster(async ({ client }) => {
-      const inserts = Array.from({ length: 2500 }, (_, i) => `INSERT INTO t VALUES ('${i};''--');`).join("");
-      const script = `${TABLE};; CREATE TABLE [a;] (id INTEGER PRIMARY KEY AUTOINCREMENT); /* ; */ -- ;
+test("engine failed commit: a statement that fails may still commit", () =>
+  onCluster(async ({ client }, other) => {
+    await client.execute(TABLE);
+    await assert.rejects(client.execute("INSERT OR FAIL INTO t VALUES (1), (1)"), {
+      code: "SQLITE_CONSTRAINT",
+    });
+    assert.deepEqual(await other.client.rows("SELECT * FROM t"), [[1n]]);
+  }));
+
+test("engine hidden write: a read that turns out to write goes to the writer", () =>
+  onCluster(async ({ client }, other) => {
+    await client.script(`${TABLE}; INSERT INTO t VALUES (1)`);
+    await assert.doesNotReject(client.execute("PRAGMA optimize = 0x10002"));
+    assert.deepEqual(await other.client.rows("SELECT tbl FROM sqlite_stat1"), [["t"]]);
+  }));
+
+test("engine old schema: a statement is compiled for the schema that another replica has made", () =>
+  onCluster(async ({ client }, other) => {
+    await client.execute(TABLE);
+    await other.client.execute("ALTER TABLE t ADD b");
+    await assert.doesNotReject(client.execute("INSERT INTO t VALUES (1, 2)"));
+  }));
+
+test("engine bloat: a worker whose memory has grown is replaced, once no stream needs it", () =>
+  onCluster(async ({ client, threads }) => {
+    const stream = await client.begin("CREATE TEMP TABLE x AS SELECT length(hex(zeroblob(4e7)))");
+    assert.deepEqual((await stream.execute("SELECT * FROM x")).rows, [[80_000_000n]]);
+    await stream.close();
+    assert.equal(threads.count, 0);
+    await client.execute(TABLE);
+  }));
+
+test("a script is cut as SQLite cuts it, and keeps what it has committed before an error", () =>
+  onCluster(async ({ client }) => {
+    const inserts = Array.from({ length: 2500 }, (_, i) => `INSERT INTO t VALUES ('${i};''--');`).join("");
+    const script = `${TABLE};; CREATE TABLE [a;] (id INTEGER PRIMARY KEY AUTOINCREMENT); /* ; */ -- ;
         CREATE TRIGGER "x;" AFTER INSERT ON t BEGIN SELECT CASE 1 WHEN 1 THEN 2 END;
           INSERT INTO \`a;\` VALUES (NULL); END;
         PRAGMA writable_schema=ON; CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq);
         BEGIN; ${inserts} COMMIT; INSERT INTO t VALUES (1); INSERT INTO t VALUES (1); DROP TABLE t`;
-      await assert.rejects(client.script(script), { code: "SQLITE_CONSTRAINT" });
-      assert.deepEqual(await client.rows("SELECT count(*), seq FROM t, sqlite_sequence"), [[2501n, 2501n]]);
-    }));
+    await assert.rejects(client.script(script), { code: "SQLITE_CONSTRAINT" });
+    assert.deepEqual(await client.rows("SELECT count(*), seq FROM t, sqlite_sequence"), [[2501n, 2501n]]);
+  }));
 
-  test("an entry names the tables of its cascades, also for a cached statement", () =>
-    onCluster(async ({ client }, _other, { log }) => {
-      await client.script(FAMILY);
-      for (const id of [1n, 2n])
-        await client.execute({ sql: "DELETE FROM parent WHERE id = :id", args: { id } });
-      const tables = log.map(({ entry }) => entry.kind === "commit" && entry.tables);
-      assert.deepEqual(tables, [null, ["parent", "child"], ["parent", "child"]]);
-    }));
+test("an entry names the tables of its cascades, also for a cached statement", () =>
+  onCluster(async ({ client }, _other, { log }) => {
+    await client.script(FAMILY);
+    for (const id of [1n, 2n])
+      await client.execute({ sql: "DELETE FROM parent WHERE id = :id", args: { id } });
+    const tables = log.map(({ entry }) => entry.kind === "commit" && entry.tables);
+    assert.deepEqual(tables, [null, ["parent", "child"], ["parent", "child"]]);
+  }));
 
-  test("a write whose answer is too large, or whose time is up, is undone", () =>
-    onCluster(async ({ client }) => {
-      await client.execute(TABLE);
-      await assert.rejects(client.execute("INSERT INTO t VALUES (1) RETURNING zeroblob(2e6)"), {
-        code: "SQLITE_TOOBIG",
-      });
-      const stream = await client.begin();
-      await assert.rejects(stream.execute(ENDLESS), INTERRUPTED);
-      await stream.execute("INSERT INTO t VALUES (2)");
-      for (const sql of [`INSERT INTO t ${ENDLESS}`, "INSERT INTO t VALUES (3)", "COMMIT"])
-        await assert.rejects(stream.execute(sql), INTERRUPTED);
-      assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, []);
-    }));
+test("engine half a transaction: a write whose answer is too large, or whose time is up, is undone", () =>
+  onCluster(async ({ client }) => {
+    await client.execute(TABLE);
+    await assert.rejects(client.execute("INSERT INTO t VALUES (1) RETURNING zeroblob(2e6)"), {
+      code: "SQLITE_TOOBIG",
+    });
+    const stream = await client.begin();
+    await assert.rejects(stream.execute(ENDLESS), INTERRUPTED);
+    await stream.execute("INSERT INTO t VALUES (2)");
+    for (const sql of [`INSERT INTO t ${ENDLESS}`, "INSERT INTO t VALUES (3)", "COMMIT"])
+      await assert.rejects(stream.execute(sql), INTERRUPTED);
+    assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, []);
+  }));
 
-  test("only slow reads, long values and costly functions leave the main thread", async () => {
-    for (const sql of [
-      `SELECT max(i) FROM ${numbers(9000)}`,
-      "SELECT instr('a', 'b')",
-      `SELECT hex('${"x".repeat(9000)}')`,
-    ])
-      await onCluster(async ({ client, threads }, other) => {
-        await other.client.script(FAMILY);
-        await client.rows("SELECT count(*) FROM parent JOIN child USING (id)");
-        assert.equal(threads.count, 0);
-        await client.rows(sql);
-        assert.equal(threads.count, 1);
-      });
-  });
+test("only slow reads, long values and costly functions leave the main thread", async () => {
+  for (const sql of [
+    `SELECT max(i) FROM ${numbers(9000)}`,
+    "SELECT instr('a', 'b')",
+    `SELECT hex('${"x".repeat(9000)}')`,
+  ])
+    await onCluster(async ({ client, threads }, other) => {
+      await other.client.script(FAMILY);
+      await client.rows("SELECT count(*) FROM parent JOIN child USING (id)");
+      assert.equal(threads.count, 0);
+      await client.rows(sql);
+      assert.equal(threads.count, 1);
+    });
 });
 
-describe("transactions", () => {
-  test("writers of all replicas queue, and those that wait together share an entry", () =>
-    onCluster(async (one, other, { log }) => {
-      await one.client.script(`${TABLE}; INSERT INTO t VALUES (0)`);
-      await Promise.all(Array.from({ length: 10 }, () => one.client.execute("UPDATE t SET a = a + 1")));
-      assert.equal(log.length, 2);
-      const increment = async ({ client }: SqlReplica): Promise<void> => {
-        const stream = await client.begin("BEGIN");
-        await stream.execute(`UPDATE t SET a = ${(await stream.execute("SELECT a + 1 FROM t")).rows}`);
-        await stream.execute("COMMIT");
-      };
-      await Promise.all([one, other, one, other].map(increment));
-      assert.deepEqual(await other.client.rows("SELECT a FROM t"), [[14n]]);
-    }));
+test("writers of all replicas queue, and those that wait together share an entry", () =>
+  onCluster(async (one, other, { log }) => {
+    await one.client.script(`${TABLE}; INSERT INTO t VALUES (0)`);
+    await Promise.all(Array.from({ length: 10 }, () => one.client.execute("UPDATE t SET a = a + 1")));
+    assert.equal(log.length, 2);
+    const increment = async ({ client }: SqlReplica): Promise<void> => {
+      const stream = await client.begin("BEGIN");
+      await stream.execute(`UPDATE t SET a = ${(await stream.execute("SELECT a + 1 FROM t")).rows}`);
+      await stream.execute("COMMIT");
+    };
+    await Promise.all([one, other, one, other].map(increment));
+    assert.deepEqual(await other.client.rows("SELECT a FROM t"), [[14n]]);
+  }));
 
-  test("a read-only transaction is a snapshot in every thread", () =>
-    onCluster(async ({ client }, other, cluster) => {
-      await client.script(`${TABLE}; INSERT INTO t VALUES (1)`);
-      const stream = await client.begin("BEGIN TRANSACTION READONLY");
-      await other.client.script("DROP TABLE t; VACUUM");
-      await cluster.sleep(2 * TIMEOUTS.idleTransactionMs);
-      await assert.rejects(client.rows("SELECT a FROM t"), /no such table/);
-      for (const value of ["a", "instr(a, a)"])
-        assert.deepEqual((await stream.execute(`SELECT ${value} FROM t`)).rows, [[1n]]);
-      for (const sql of ["DELETE FROM t", "PRAGMA user_version = 1", "CREATE TEMP TABLE x (a)"])
-        await assert.rejects(stream.execute(sql), { code: "SQLITE_READONLY" });
-      await stream.pipeline({
-        type: "sequence",
-        sql: "SAVEPOINT a; SAVEPOINT b; ROLLBACK TO A; RELEASE 'a'",
-      });
-      await assert.rejects(stream.execute("RELEASE b"), /no such savepoint: b/);
-    }));
+test("a read-only transaction is a snapshot in every thread", () =>
+  onCluster(async ({ client }, other, cluster) => {
+    await client.script(`${TABLE}; INSERT INTO t VALUES (1)`);
+    const stream = await client.begin("BEGIN TRANSACTION READONLY");
+    await other.client.script("DROP TABLE t; VACUUM");
+    await cluster.sleep(2 * TIMEOUTS.idleTransactionMs);
+    await assert.rejects(client.rows("SELECT a FROM t"), /no such table/);
+    for (const value of ["a", "instr(a, a)"])
+      assert.deepEqual((await stream.execute(`SELECT ${value} FROM t`)).rows, [[1n]]);
+    for (const sql of ["DELETE FROM t", "PRAGMA user_version = 1", "CREATE TEMP TABLE x (a)"])
+      await assert.rejects(stream.execute(sql), { code: "SQLITE_READONLY" });
+    await stream.pipeline({
+      type: "sequence",
+      sql: "SAVEPOINT a; SAVEPOINT b; ROLLBACK TO A; RELEASE 'a'",
+    });
+    await assert.rejects(stream.execute("RELEASE b"), /no such savepoint: b/);
+  }));
 
-  test("an idle transaction is rolled back, and fails until its client ends it", () =>
-    onCluster(async ({ client }) => {
-      const stream = await client.begin();
-      await stream.execute(TABLE);
-      await client.execute(TABLE);
-      await assert.rejects(stream.execute("INSERT INTO t VALUES (1)"), /idleTransactionMs/);
-      await stream.execute("ROLLBACK");
-      await stream.execute("INSERT INTO t VALUES (1)");
-    }));
+test("an idle transaction is rolled back, and fails until its client ends it", () =>
+  onCluster(async ({ client }) => {
+    const stream = await client.begin();
+    await stream.execute(TABLE);
+    await client.execute(TABLE);
+    await assert.rejects(stream.execute("INSERT INTO t VALUES (1)"), /idleTransactionMs/);
+    await stream.execute("ROLLBACK");
+    await stream.execute("INSERT INTO t VALUES (1)");
+  }));
 
-  test("the schema of a lost commit is forgotten, although the next has the same cookie", () =>
-    onCluster(async (one, other, cluster) => {
-      await one.client.execute(TABLE);
+test("engine lost schema: the schema of a lost commit is forgotten, although the next has the same cookie", () =>
+  onCluster(async (one, other, cluster) => {
+    await one.client.execute(TABLE);
+    const stream = await one.client.begin();
+    await stream.execute("CREATE TABLE lost (a)");
+    await overtake(cluster, one, other, "CREATE TABLE kept (a)");
+    await assert.rejects(stream.execute("COMMIT"), BUSY);
+    await assert.rejects(stream.execute("INSERT INTO lost VALUES (1)"), /no such table/);
+    assert.equal(await findDamage(one.sessions.context), null);
+  }));
+
+test("engine stale failure: a write on a stale state runs again, whether it has succeeded or failed there", async () => {
+  for (const [sql, rows] of [
+    ["UPDATE t SET a = a + 1 RETURNING a", [[11n]]],
+    ["INSERT INTO t VALUES (1) RETURNING a", [[1n]]],
+  ] as const)
+    await onCluster(async (one, other, cluster) => {
+      await one.client.script(`${TABLE}; INSERT INTO t VALUES (1)`);
       const stream = await one.client.begin();
-      await stream.execute("CREATE TABLE lost (a)");
-      await overtake(cluster, one, other, "CREATE TABLE kept (a)");
-      await assert.rejects(stream.execute("COMMIT"), BUSY);
-      await assert.rejects(stream.execute("INSERT INTO lost VALUES (1)"), /no such table/);
-      assert.equal(await findDamage(one.sessions.context), null);
-    }));
+      const writing = one.client.rows(sql);
+      cluster.isolate(one.id);
+      await other.client.execute("UPDATE t SET a = 10");
+      await stream.close();
+      await cluster.sleep(50);
+      cluster.heal();
+      assert.deepEqual(await writing.catch(String), rows);
+    });
+});
 
-  test("a write on a stale state runs again, whether it has succeeded or failed there", async () => {
-    for (const [sql, rows] of [
-      ["UPDATE t SET a = a + 1 RETURNING a", [[11n]]],
-      ["INSERT INTO t VALUES (1) RETURNING a", [[1n]]],
-    ] as const)
-      await onCluster(async (one, other, cluster) => {
-        await one.client.script(`${TABLE}; INSERT INTO t VALUES (1)`);
-        const stream = await one.client.begin();
-        const writing = one.client.rows(sql);
-        cluster.isolate(one.id);
-        await other.client.execute("UPDATE t SET a = 10");
-        await stream.close();
-        await cluster.sleep(50);
-        cluster.heal();
-        assert.deepEqual(await writing, rows);
-      });
-  });
+test("a commit that is not seen to end has an unknown outcome", () =>
+  onCluster(async (_one, { client, id }, cluster) => {
+    const stream = await client.begin();
+    await stream.execute(TABLE);
+    cluster.isolate(id);
+    await assert.rejects(stream.execute("COMMIT"), { code: "OUTCOME_UNKNOWN" });
+  }));
 
-  test("a commit that is not seen to end has an unknown outcome", () =>
-    onCluster(async (_one, { client, id }, cluster) => {
-      const stream = await client.begin();
+test("engine lost temporary: a stream that has lost its temporary tables fails for good", async () => {
+  for (const isKilled of [false, true])
+    await onCluster(async (one, other, cluster) => {
+      const stream = await one.client.begin("CREATE TEMP TABLE t (a)");
+      await stream.pipeline({ type: "sequence", sql: "BEGIN; CREATE TABLE lost (a)" });
+      if (isKilled) one.threads.kill();
+      await overtake(cluster, one, other, TABLE);
+      await assert.rejects(stream.execute("COMMIT"), Failure);
+      await assert.rejects(stream.execute("INSERT INTO t VALUES (1)"), /lost its temporary tables/);
+      await one.client.execute("INSERT INTO t VALUES (1)");
+    });
+});
+
+test("a transaction that does not fit the disk is refused, and the next one works", () =>
+  onCluster(async ({ client, id }, _other, cluster) => {
+    await client.execute(TABLE);
+    cluster.disk(id).memory.quota = 30 << 20;
+    await assert.rejects(client.execute(`CREATE TABLE big AS SELECT zeroblob(1e6) FROM ${numbers(60)}`), {
+      code: "SQLITE_FULL",
+    });
+    await client.execute("CREATE TABLE big (a)");
+  }));
+
+test("connections with temporary tables and waiting writers are limited", () =>
+  onCluster(async ({ client, sessions }) => {
+    const create = "CREATE TEMP TABLE x (a)";
+    const streams = [];
+    while (streams.length < MOST_TEMPORARY_STREAMS) streams.push(await client.begin(create));
+    for (const sql of [create, "CREATE TABLE temp.x (a)"])
+      await assert.rejects(client.begin(sql), /connections have temporary tables/);
+    await streams[0]!.close();
+    await client.begin(create);
+    await client.begin();
+    for (let i = 0; i < MOST_WAITING_WRITERS; i += 1)
+      void sessions.writers.turn({ isGone: false }, Number.POSITIVE_INFINITY);
+    await assert.rejects(client.execute(TABLE), /writers are waiting already/);
+  }));
+
+test("engine open rebuild: the calls of exclusive work share a connection, and other writers wait while foreign keys are off", () =>
+  onCluster(async ({ client, exclusively }) => {
+    await client.script(FAMILY);
+    const ended = await exclusively(async (shared) => {
+      await shared.execute("PRAGMA foreign_keys = OFF");
+      const deleting = client.execute("DELETE FROM parent WHERE id = 1");
+      for (const sql of REBUILD) await shared.execute(sql);
+      assert.deepEqual(await client.rows("SELECT count(*), foreign_keys FROM child, pragma_foreign_keys"), [
+        [2n, 1n],
+      ]);
+      await exclusively((nested) => nested.execute("PRAGMA foreign_keys = ON"));
+      await deleting;
+      await shared.execute(`SELECT max(i) FROM ${numbers(200_000)}`);
+      return shared;
+    });
+    assert.deepEqual(await client.rows("SELECT * FROM child"), [[2n]]);
+    await assert.rejects(client.execute(`SELECT max(i) FROM ${numbers(200_000)}`), INTERRUPTED);
+    await assert.rejects(ended.execute("SELECT 1"), { code: "STREAM_EXPIRED" });
+  }));
+
+test("a transaction spans the calls of exclusive work, unless it is given up or left open", () =>
+  onCluster(async ({ client, exclusively }) => {
+    const work = exclusively(async (shared) => {
+      await assert.rejects(shared.script(`BEGIN; ${TABLE}; ${TABLE}`), /already exists/);
+      const stream = await shared.begin();
       await stream.execute(TABLE);
-      cluster.isolate(id);
-      await assert.rejects(stream.execute("COMMIT"), { code: "OUTCOME_UNKNOWN" });
-    }));
+      await stream.close();
+      for (const sql of ["BEGIN", TABLE, "COMMIT", "BEGIN", "INSERT INTO t VALUES (1)"])
+        await shared.execute(sql);
+    });
+    await assert.rejects(work, /left a transaction open/);
+    assert.deepEqual(await client.rows("SELECT * FROM t"), []);
+  }));
 
-  test("a stream that has lost its temporary tables fails for good", async () => {
-    for (const isKilled of [false, true])
-      await onCluster(async (one, other, cluster) => {
-        const stream = await one.client.begin("CREATE TEMP TABLE t (a)");
-        await stream.pipeline({ type: "sequence", sql: "BEGIN; CREATE TABLE lost (a)" });
-        if (isKilled) one.threads.kill();
-        await overtake(cluster, one, other, TABLE);
-        await assert.rejects(stream.execute("COMMIT"), Failure);
-        await assert.rejects(stream.execute("INSERT INTO t VALUES (1)"), /lost its temporary tables/);
-        await one.client.execute("INSERT INTO t VALUES (1)");
-      });
-  });
+test("exclusive work that fails ends the calls that it has left running", () =>
+  onCluster(async ({ client, exclusively }) => {
+    let left: Promise<unknown> | undefined;
+    const work = exclusively(async (shared) => {
+      left = assert.rejects(shared.execute(TABLE), Failure);
+      throw new Error("given up");
+    });
+    await assert.rejects(work, /given up/);
+    await left;
+    await client.execute(TABLE);
+  }));
 
-  test("a transaction that does not fit the disk is refused, and the next one works", () =>
-    onCluster(async ({ client, id }, _other, cluster) => {
-      await client.execute(TABLE);
-      cluster.disk(id).memory.quota = 30 << 20;
-      await assert.rejects(client.execute(`CREATE TABLE big AS SELECT zeroblob(1e6) FROM ${numbers(60)}`), {
-        code: "SQLITE_FULL",
-      });
-      await client.execute("CREATE TABLE big (a)");
-    }));
+test("exclusive work cannot write once another replica has", () =>
+  onCluster((one, other, cluster) =>
+    one.exclusively(async (shared) => {
+      await shared.execute(TABLE);
+      await overtake(cluster, one, other, "INSERT INTO t VALUES (1)");
+      await assert.rejects(shared.execute("DROP TABLE t"), /during exclusively/);
+    }),
+  ));
 
-  test("connections with temporary tables and waiting writers are limited", () =>
-    onCluster(async ({ client, sessions }) => {
-      const create = "CREATE TEMP TABLE x (a)";
-      const streams = [];
-      while (streams.length < MOST_TEMPORARY_STREAMS) streams.push(await client.begin(create));
-      for (const sql of [create, "CREATE TABLE temp.x (a)"])
-        await assert.rejects(client.begin(sql), /connections have temporary tables/);
-      await streams[0]!.close();
-      await client.begin(create);
-      await client.begin();
-      for (let i = 0; i < MOST_WAITING_WRITERS; i += 1)
-        void sessions.writers.turn({ isGone: false }, Number.POSITIVE_INFINITY);
-      await assert.rejects(client.execute(TABLE), /writers are waiting already/);
-    }));
-});
-
-describe("exclusively", () => {
-  test("its calls share a connection, and other writers wait while foreign keys are off", () =>
-    onCluster(async ({ client, exclusively }) => {
-      await client.script(FAMILY);
-      const ended = await exclusively(async (shared) => {
-        await shared.execute("PRAGMA foreign_keys = OFF");
-        const deleting = client.execute("DELETE FROM parent WHERE id = 1");
-        for (const sql of REBUILD) await shared.execute(sql);
-        assert.deepEqual(await client.rows("SELECT count(*), foreign_keys FROM child, pragma_foreign_keys"), [
-          [2n, 1n],
-        ]);
-        await exclusively((nested) => nested.execute("PRAGMA foreign_keys = ON"));
-        await deleting;
-        await shared.execute(`SELECT max(i) FROM ${numbers(200_000)}`);
-        return shared;
-      });
-      assert.deepEqual(await client.rows("SELECT * FROM child"), [[2n]]);
-      await assert.rejects(client.execute(`SELECT max(i) FROM ${numbers(200_000)}`), INTERRUPTED);
-      await assert.rejects(ended.execute("SELECT 1"), { code: "STREAM_EXPIRED" });
-    }));
-
-  test("a transaction spans its calls, unless it is given up or left open", () =>
-    onCluster(async ({ client, exclusively }) => {
-      const work = exclusively(async (shared) => {
-        await assert.rejects(shared.script(`BEGIN; ${TABLE}; ${TABLE}`), /already exists/);
-        const stream = await shared.begin();
-        await stream.execute(TABLE);
-        await stream.close();
-        for (const sql of ["BEGIN", TABLE, "COMMIT", "BEGIN", "INSERT INTO t VALUES (1)"])
-          await shared.execute(sql);
-      });
-      await assert.rejects(work, /left a transaction open/);
-      assert.deepEqual(await client.rows("SELECT * FROM t"), []);
-    }));
-
-  test("it cannot write once another replica has", () =>
-    onCluster((one, other, cluster) =>
-      one.exclusively(async (shared) => {
-        await shared.execute(TABLE);
-        await overtake(cluster, one, other, "INSERT INTO t VALUES (1)");
-        await assert.rejects(shared.execute("DROP TABLE t"), /during exclusively/);
-      }),
-    ));
-
-  test("a migration of Prisma is one transaction, with foreign keys and quotes as Prisma has them", () =>
-    onCluster(async ({ client, sessions }) => {
-      const folder = scratchFolder();
-      const migrations = [
-        `${FAMILY} CREATE VIEW v AS SELECT id, "text" FROM child;`,
-        `DELETE FROM parent WHERE id = 1; PRAGMA defer_foreign_keys=ON; PRAGMA foreign_keys=OFF; ${REBUILD.join(";")};`,
-        "DELETE FROM child; INSERT INTO child VALUES (9);",
-      ];
-      for (const [i, sql] of migrations.entries()) {
-        mkdirSync(join(folder, `${i}_step`));
-        writeFileSync(join(folder, `${i}_step`, "migration.sql"), sql);
-      }
-      writeFileSync(join(folder, "migration_lock.toml"), 'provider = "sqlite"');
-      await assert.rejects(
-        applyPrismaMigrations(prismaMigrator(sessions), folder),
-        /2_step has failed: FOREIGN KEY/,
-      );
-      assert.deepEqual(await client.rows('SELECT * FROM "v"'), [[2n, "text"]]);
-      await assert.rejects(client.rows('SELECT "typo" FROM v'), /no such column/);
-    }));
-});
+test("a migration of Prisma is one transaction, with foreign keys and quotes as Prisma has them", () =>
+  onCluster(async ({ client, sessions }) => {
+    const folder = scratchFolder();
+    const migrations = [
+      `${FAMILY} CREATE VIEW v AS SELECT id, "text" FROM child;`,
+      `DELETE FROM parent WHERE id = 1; PRAGMA defer_foreign_keys=ON; PRAGMA foreign_keys=OFF; ${REBUILD.join(";")};`,
+      "DELETE FROM child; INSERT INTO child VALUES (9);",
+    ];
+    for (const [i, sql] of migrations.entries()) {
+      mkdirSync(join(folder, `${i}_step`));
+      writeFileSync(join(folder, `${i}_step`, "migration.sql"), sql);
+    }
+    writeFileSync(join(folder, "migration_lock.toml"), 'provider = "sqlite"');
+    await assert.rejects(
+      applyPrismaMigrations(prismaMigrator(sessions), folder),
+      /2_step has failed: FOREIGN KEY/,
+    );
+    assert.deepEqual(await client.rows('SELECT * FROM "v"'), [[2n, "text"]]);
+    await assert.rejects(client.rows('SELECT "typo" FROM v'), /no such column/);
+  }));

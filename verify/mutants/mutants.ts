@@ -8,6 +8,7 @@ import { DEPLOY_MUTANTS } from "./deploy-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
+import { ENGINE_MUTANTS } from "./engine-mutants.js";
 import { FORK_MUTANTS } from "./fork-mutants.js";
 import { LEADER_LEASE_MUTANTS } from "./leader-lease-mutants.js";
 import { LEASE_MUTANTS } from "./lease-mutants.js";
@@ -53,4 +54,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...OBJECT_MUTANTS,
   ...SHARD_MUTANTS,
   ...DATABASE_MUTANTS,
+  ...ENGINE_MUTANTS,
 ];

@@ -8,7 +8,7 @@ const INITIAL_BYTES = 8 << 20;
 /** Below 2 GiB, so that no pointer is negative. */
 const MOST_BYTES = 1 << 30;
 const GROWTH_BYTES = 4 << 20;
-/** The binary's own stack has 512 KiB, and overflows into its data unnoticed. V8's stack ends before this one does. */
+/** The binary's own stack has 512 KiB, and overflows into its data unnoticed. Nested triggers can need 900 KiB. */
 const STACK_BYTES = 16 << 20;
 const ENOSYS = 52;
 

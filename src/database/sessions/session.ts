@@ -105,7 +105,7 @@ export class Session {
   /** Only between statements. Rolls back an open transaction. */
   close(): void {
     this.#abort(null);
-    this.#home?.drop(this.#stream);
+    if (this.#home !== null) this.#context.threads.evict(this.#home, this.#stream);
     this.#home = null;
     this.#leaveTurn();
   }

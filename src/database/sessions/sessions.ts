@@ -71,6 +71,9 @@ export class Sessions {
     let wasOpen: boolean;
     try {
       result = await work(shared);
+    } catch (error) {
+      shared.abandon();
+      throw error;
     } finally {
       wasOpen = await shared.close();
       this.#shared = null;

@@ -1,4 +1,6 @@
 // The one connection of exclusive work. All its streams share a session, and their requests run one at a time.
+
+import type { Clock } from "../../base/clock.js";
 import type { Backend } from "../../sqlite/database/hrana/backend.js";
 import { errorIn } from "../../sqlite/database/hrana/responses.js";
 import {
@@ -32,7 +34,8 @@ class SharedStream extends OwnStream {
 }
 
 export class SharedConnection {
-  readonly session: Session;
+  readonly #session: Session;
+  readonly #clock: Clock;
   readonly #service: HranaService;
   /** Settles when the last request has ended. */
   #last: Promise<unknown> = Promise.resolve();
@@ -47,7 +50,8 @@ export class SharedConnection {
       new SharedStream(session, (stream) => {
         this.#stream = stream;
       });
-    this.session = session;
+    this.#session = session;
+    this.#clock = backend.replica.clock;
     this.#service = new HranaService({ ...backend, open }, limits);
   }
 
@@ -58,15 +62,22 @@ export class SharedConnection {
     return answer;
   }
 
-  /** Resolves with whether it had to roll back a transaction that no stream would have ended. */
+  /** Ends the running request, which has no time limit, and refuses the others. Call `close` too. */
+  abandon(): void {
+    this.#isClosed = true;
+    this.#session.abandon();
+  }
+
+  /** Resolves with whether it had to roll back a transaction. */
   async close(): Promise<boolean> {
     // Clients do not wait for the request that closes a stream.
+    await new Promise<void>((resolve) => this.#clock.soon(resolve));
     await Promise.allSettled([this.#last]);
     this.#isClosed = true;
     await Promise.allSettled([this.#last]);
-    const wasOpen = !this.session.isAutocommit && this.#owner === null;
+    const wasOpen = !this.#session.isAutocommit;
     this.#service.close();
-    this.session.close();
+    this.#session.close();
     return wasOpen;
   }
 
@@ -77,7 +88,7 @@ export class SharedConnection {
         "STREAM_EXPIRED",
         "the fetch that exclusively() gives works only until its work has ended: use database.fetch",
       );
-    const { session } = this;
+    const session = this.#session;
     const wasAutocommit = session.isAutocommit;
     const answer = await this.#service.answer(...request);
     const { isGone } = session;

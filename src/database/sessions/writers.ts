@@ -2,10 +2,9 @@
 // consist of values alone, so they can run again if that entry is certain to have no effect.
 // Rule: no client learns of a result until its entry has been applied, or its base is known to be the latest state.
 import { OutcomeUnknown } from "../../library/replica/calls/errors.js";
-import { bytesOf } from "../../sqlite/database/machine/results.js";
 import { type WaitingBatch, WriterQueue } from "../../sqlite/database/sessions/writer-queue.js";
 import { busy, SqlError } from "../../sqlite/database/statements/sql-error.js";
-import type { Task, TaskResult } from "../threads/messages.js";
+import { sizeOf, type Task, type TaskResult } from "../threads/messages.js";
 import { MOST_TASKS } from "../threads/signals.js";
 import { FatalTask, type Thread } from "../threads/thread.js";
 import { Attempt, Skipped } from "./attempt.js";
@@ -72,8 +71,7 @@ export class Writers extends WriterQueue<Task, Done> {
     let bytes = 0;
     for (const waiter of this.queue) {
       if (waiter.batch === null || group.length === MOST_TASKS) break;
-      for (const { sql, positional, named } of waiter.batch.queries)
-        bytes += sql.length + bytesOf([...positional, ...named.values()]);
+      for (const query of waiter.batch.queries) bytes += sizeOf(query);
       if (group.length > 0 && (bytes > GROUP_BYTES || waiter.isAlone || group[0]!.isAlone)) break;
       group.push(waiter);
     }

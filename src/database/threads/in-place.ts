@@ -4,7 +4,7 @@ import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
 import { IN_PLACE_BYTES } from "../engine/connection.js";
 import type { Snapshot } from "../pages/blocks.js";
-import type { Task, TaskResult } from "./messages.js";
+import { sizeOf, type Task, type TaskResult } from "./messages.js";
 import type { ThreadPlatform } from "./port.js";
 import { Runner } from "./runner.js";
 
@@ -25,7 +25,7 @@ export class InPlace {
 
   /** Resolves with null if the task needs a reading worker. */
   async attempt(task: Task, snapshot: Snapshot): Promise<TaskResult | null> {
-    if (task.queries.some(({ sql }) => sql.length > IN_PLACE_BYTES)) return null;
+    if (task.queries.some((query) => sizeOf(query) > IN_PLACE_BYTES)) return null;
     const clock = this.#clock;
     while (this.#turn !== null && clock.now() >= this.#turn.until) await this.#turn.ended;
     this.#turn ??= {

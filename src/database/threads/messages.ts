@@ -1,7 +1,7 @@
 // What the main thread and a worker say to each other. All of it is plain data.
 import type { Query } from "../../sqlite/database/hrana/backend.js";
 import type { Description } from "../../sqlite/database/hrana/responses.js";
-import type { Result } from "../../sqlite/database/machine/results.js";
+import { bytesOf, type Result } from "../../sqlite/database/machine/results.js";
 import { SqlError } from "../../sqlite/database/statements/sql-error.js";
 import type { Mode } from "../engine/connection.js";
 import type { StreamValues } from "../engine/stream-values.js";
@@ -78,6 +78,11 @@ export type Reply =
 export type Notice =
   | { readonly kind: "settle"; readonly isApplied: boolean }
   | { readonly kind: "drop"; readonly stream: number };
+
+/** About how many bytes it has. */
+export function sizeOf({ sql, positional, named }: Query): number {
+  return sql.length + bytesOf(positional) + bytesOf([...named.values()]);
+}
 
 export function failureOf({ code, message, rawCode }: SqlError): Failure {
   return { code, message, rawCode };

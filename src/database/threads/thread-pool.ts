@@ -62,8 +62,14 @@ export class ThreadPool {
 
   release(thread: Thread): void {
     thread.users -= 1;
-    if (thread.isBloated && isIdle(thread)) void thread.end();
+    endIfBloated(thread);
     if (this.#waiting.length > 0) this.#serveReads();
+  }
+
+  /** Closes the connection of a stream with temporary objects. */
+  evict(home: Thread, stream: number): void {
+    home.drop(stream);
+    endIfBloated(home);
   }
 
   /** Ends all statements. */
@@ -144,6 +150,10 @@ export class ThreadPool {
 
 function isIdle({ users, tenants }: Thread): boolean {
   return users === 0 && tenants.size === 0;
+}
+
+function endIfBloated(thread: Thread): void {
+  if (thread.isBloated && isIdle(thread)) void thread.end();
 }
 
 function closed(): SqlError {
