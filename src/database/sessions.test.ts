@@ -104,12 +104,14 @@ test("engine described pragma: a pragma that is only compiled reaches no later s
   }));
 
 test("engine kept ranking: a ranking that was rolled back reaches no other stream", () =>
-  onCluster(async ({ client }) => {
+  onCluster(async ({ client }, other) => {
     await client.script(`${TABLE}; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('x')`);
-    const rank = await client.rows("SELECT rank FROM f('x')");
     await client.script(
       "BEGIN; INSERT INTO f (f, rank) VALUES ('rank', 'bm25(9)'); SELECT rank FROM f('x'); ROLLBACK",
     );
+    // FTS5 numbers its settings, and these get the same number.
+    await other.client.execute("INSERT INTO f (f, rank) VALUES ('rank', 'bm25(2)')");
+    const rank = await client.rows("SELECT rank FROM f('x')");
     assert.deepEqual(await client.rows("INSERT INTO t SELECT rank FROM f('x') RETURNING a"), rank);
   }));
 

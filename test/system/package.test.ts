@@ -128,7 +128,7 @@ describe("npm pack", () => {
     // Drizzle's own declarations need Node.js. `drizzle.test.ts` compiles a program with them.
     const paths = Object.keys(exports).filter((path) => !path.endsWith(".json") && path !== "./drizzle");
     const imports = paths.map((path, i) => `export * as e${i} from "${path.replace(".", "synod")}";\n`);
-    assert.equal(imports.length, 6);
+    assert.equal(imports.length, 7);
     writeFileSync(join(project, "every-export.ts"), imports.join(""));
     const settings = [
       "--strict",
