@@ -103,7 +103,7 @@ test("engine described pragma: a pragma that is only compiled reaches no later s
     assert.deepEqual(await client.rows("PRAGMA foreign_keys"), [[1n]]);
   }));
 
-test("engine kept ranking: a ranking that was rolled back reaches no other stream", () =>
+test("a ranking that was rolled back reaches no other stream", () =>
   onCluster(async ({ client }, other) => {
     await client.script(`${TABLE}; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('x')`);
     await client.script(

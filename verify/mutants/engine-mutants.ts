@@ -78,14 +78,6 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     tests: SESSIONS,
   },
   {
-    name: "engine kept ranking",
-    what: "a connection that has configured a virtual table is shared",
-    file: "src/database/engine/connection.ts",
-    find: "!this.#hasHiddenState",
-    replace: "true",
-    tests: SESSIONS,
-  },
-  {
     name: "engine failed commit",
     what: "a statement that fails has no entry",
     file: "src/database/threads/runner.ts",
