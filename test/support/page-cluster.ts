@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { Random } from "../../src/base/random.js";
 import type { Entry } from "../../src/database/pages/changes/entry.js";
-import type { PageDisk } from "../../src/database/pages/files/disk.js";
+import { Damaged, type PageDisk } from "../../src/database/pages/files/disk.js";
 import { PageMachine, type PageReplica } from "../../src/database/pages/machine.js";
 import { Pages } from "../../src/database/pages/pages.js";
 import type { Inspector } from "../../src/database/pages/plain-files.js";
@@ -19,6 +19,8 @@ import { MemoryPageDisk } from "./page-disk.js";
 
 /** So short that a replica which was away for a moment needs a snapshot. */
 const LOG_SIZES = { segmentBytes: 32 << 10, tailBytes: 32 << 10 };
+/** No test damages that often, so with more, some damage is never mended. */
+const MOST_DAMAGE_REPORTS = 12;
 
 /** For machines that neither import a file nor check a backup. */
 const NO_INSPECTOR: Inspector = {
@@ -215,7 +217,9 @@ export class PageCluster {
   }
 
   #noteStop(id: number, error: Error): void {
-    if (error instanceof StateCorrupt && this.damaged.has(id)) this.damageReports.push(error.message);
+    const isExplained = (error instanceof StateCorrupt || error instanceof Damaged) && this.damaged.has(id);
+    if (isExplained && this.damageReports.length < MOST_DAMAGE_REPORTS)
+      this.damageReports.push(error.message);
     else this.fail(new Error(`staysWell: replica ${id}: ${error.message}`, { cause: error }));
   }
 

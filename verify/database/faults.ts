@@ -132,24 +132,24 @@ export class Faults {
     const isOfSchema = this.#dice.chance(0.5);
     await this.#beforeProposal(
       (entry) => entry.kind === "commit" && (entry.tables === null || !isOfSchema),
-      async (id) => void this.#world.sleep(this.#dice.pick([0, 0, 0.5])).then(() => this.#world.isolate(id)),
+      async (id) => void this.#world.sleep(this.#dice.pick([0, 0.6])).then(() => this.#world.isolate(id)),
     );
-    await this.#world.sleep(this.#dice.pick([0.8, 1.1]) * REQUEST_TIMEOUT_MS);
+    await this.#world.sleep(this.#dice.pick([0.8, 1.1, 1.1]) * REQUEST_TIMEOUT_MS);
     this.#world.heal();
   }
 
   /** A replica that has been away for long comes back in the middle of a large transaction. */
   async #catchUpBetweenPieces(id: number): Promise<void> {
-    this.#world.isolate(id);
-    await this.#world.sleep(2500);
+    this.#world.kill(id);
+    await this.#world.sleep(2000);
     await this.#beforeProposal(
       (entry) => entry.kind !== "abort" && entry.number > 0,
       () => {
-        this.#world.heal();
+        this.#world.start(id);
         return this.#world.sleep(500);
       },
     );
-    this.#world.heal();
+    if (!this.#world.life(id).process.isAlive) this.#world.start(id);
   }
 
   /** If a replica proposes a fitting entry within a second, that waits for `act`. */

@@ -15,6 +15,7 @@ import { LEASE_MUTANTS } from "./lease-mutants.js";
 import { MEMBERS_MUTANTS } from "./members-mutants.js";
 import type { Mutant } from "./mutant.js";
 import { OBJECT_MUTANTS } from "./object-mutants.js";
+import { PAGE_MUTANTS } from "./page-mutants.js";
 import { PROPOSER_MUTANTS } from "./proposer-mutants.js";
 import { REPLICA_MUTANTS } from "./replica-mutants.js";
 import { SERVER_MUTANTS } from "./server-mutants.js";
@@ -55,4 +56,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...SHARD_MUTANTS,
   ...DATABASE_MUTANTS,
   ...ENGINE_MUTANTS,
+  ...PAGE_MUTANTS,
 ];

@@ -86,7 +86,12 @@ export class StreamUser {
       await world.sleep(!isCalm && dice.chance(0.005) ? 1.1 * TIMEOUTS.idleTransactionMs : dice.pick(pauses));
     }
     const commit = begin.startsWith("SAVEPOINT") ? "RELEASE outer" : "COMMIT";
-    if (isOpen) await this.#execute(transaction, plain(dice.chance(0.8) ? commit : "ROLLBACK"));
+    // If a refused row violates a deferred key too, some versions of SQLite go on counting that, and refuse the commit.
+    const mayMiscount = transaction.seen.some(
+      ({ sql, result }) => sql.startsWith("INSERT") && result.includes("FOREIGN KEY"),
+    );
+    if (isOpen)
+      await this.#execute(transaction, plain(dice.chance(0.8) && !mayMiscount ? commit : "ROLLBACK"));
     if (await this.#isOpen()) await this.#unjudged({ type: "execute", stmt: { sql: "ROLLBACK" } });
   }
 
