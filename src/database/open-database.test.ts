@@ -1,17 +1,19 @@
 // `openDatabase` with real threads and files.
 import assert from "node:assert/strict";
-import { symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, symlinkSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { build } from "esbuild";
 import { ROOT } from "../../test/support/checkout.js";
+import { freePort } from "../../test/support/free-port.js";
 import { start } from "../../test/support/process.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { until } from "../../test/support/until.js";
 import { TestClient } from "../sqlite/database/client-for-tests.js";
 import { ENDLESS } from "./cluster-for-tests.js";
-import { type DatabaseOptions, openDatabase } from "./index.js";
+import { type DatabaseOptions, extractDatabase, openDatabase } from "./index.js";
 
 /** One call of a function, which takes hours. */
 const STUCK = "SELECT instr(printf('%.*c', 2e7, 'a'), printf('%.*cb', 1e7, 'a'))";
@@ -65,6 +67,89 @@ test("a migration without a time limit raises an alarm, and ends when its client
     await client.execute("CREATE TABLE t (a)");
   });
   assert.deepEqual(database.status().alarms, []);
+});
+
+test("a statement that outlasts exclusive work gets its time limit back", async (t) => {
+  const { database, client } = await opened(t, { statementTimeoutMs: 300 });
+  database.on("fault", () => {});
+  const left = await database.exclusively(async () => {
+    const calls = [STUCK, `CREATE TABLE t AS ${ENDLESS}`].map((sql) =>
+      assert.rejects(client.execute(sql), { code: "SQLITE_INTERRUPT" }),
+    );
+    await until(() => database.status().alarms.some((alarm) => alarm.includes("exclusively()")));
+    return calls;
+  });
+  await Promise.all(left);
+});
+
+test("a program that closes on SIGTERM ends, although a migration is stuck", async () => {
+  const body = JSON.stringify({ requests: [{ type: "sequence", sql: `CREATE TABLE t AS ${STUCK}` }] });
+  const program = `const { openDatabase } = require(${JSON.stringify(join(ROOT, "dist/cjs/database/index.js"))});
+    const database = openDatabase({ dataDir: "data", statementTimeoutMs: 500 });
+    database.on("fault", ({ text }) => console.log(text));
+    process.once("SIGTERM", () => database.close());
+    database.ready()
+      .then(() => database.exclusively(({ fetch }) => fetch("http://synod/v3/pipeline", ${JSON.stringify({ method: "POST", body })})))
+      .then((response) => response.text()).then(console.log);`;
+  const running = start(process.execPath, ["-e", program], { cwd: scratchFolder() });
+  await running.line(/all writers wait for it/);
+  assert.equal(await running.stop("SIGTERM"), 0, running.output);
+  assert.match(running.output, /"CLOSED"/);
+});
+
+test("close() ends the check of an import", async (t) => {
+  const { database, client } = await opened(t);
+  // SQLite's check computes the column, to see that it is a text.
+  await client.script(
+    `CREATE TABLE t AS SELECT 1; ALTER TABLE t ADD b TEXT AS (${STUCK.replace("SELECT ", "")})`,
+  );
+  const folder = scratchFolder();
+  const restore = join(folder, "slow.db");
+  await writeFile(join(folder, "backup"), (await database.snapshot()).pieces);
+  await extractDatabase(join(folder, "backup"), restore);
+  const importing = openDatabase({ dataDir: join(folder, "data"), restore }).on("fault", () => {});
+  await until(() => existsSync(join(folder, "data/database/state-2.pages")));
+  await Promise.all([assert.rejects(importing.ready(), /closed/), importing.close()]);
+});
+
+test("a lone replica grows with addMember, and options that only pretend to change its members are refused", async (t) => {
+  const { database, dataDir, client } = await opened(t);
+  await client.execute("CREATE TABLE t AS SELECT 7");
+  await database.close();
+  const own = `127.0.0.1:${await freePort()}`;
+  const address = `127.0.0.1:${await freePort()}`;
+  const both = { dataDir, id: 1, members: { 1: own, 2: address } };
+  const refusalOf = async (options: DatabaseOptions): Promise<string> => {
+    const refused = openDatabase(options).on("fault", () => {});
+    return refused
+      .started()
+      .then(() => "none", String)
+      .finally(refused.close);
+  };
+  for (const options of [both, { dataDir, join: [address], address: own }])
+    assert.match(await refusalOf(options), /has a database with one replica.*addMember/);
+  const first = await opened(t, { ...both, members: { 1: own } });
+  await first.database.addMember({ address });
+  const second = await opened(t, { join: [own], address });
+  assert.deepEqual(await second.client.rows("SELECT * FROM t"), [[7n]]);
+  await Promise.all([first.database.close(), second.database.close()]);
+  assert.match(await refusalOf({ dataDir }), /belongs to a cluster of 2/);
+  assert.equal(await refusalOf(both), "none");
+});
+
+test("a lone replica grows with discover", async (t) => {
+  const { database, dataDir, client } = await opened(t);
+  await client.execute("CREATE TABLE t AS SELECT 7");
+  await database.close();
+  const hosts = (await Promise.all([freePort(), freePort(), freePort()])).map((port) => `127.0.0.1:${port}`);
+  const common = { discover: { hosts, size: 3 }, secret: "k3Jq8vZp1XwT6nRb0sLd5YhG9cFm2AeU" };
+  const replicas = await Promise.all(
+    hosts.map((address, i) =>
+      opened(t, { ...common, address, listen: address, name: `r${i}`, ...(i === 0 && { dataDir }) }),
+    ),
+  );
+  for (const each of replicas) assert.deepEqual(await each.client.rows("SELECT * FROM t"), [[7n]]);
+  await Promise.all(replicas.map((each) => each.database.close()));
 });
 
 test("a statement that exhausts the engine's memory harms no other", async (t) => {

@@ -8,13 +8,13 @@ import { type EmbeddedReplica, embed } from "../library/api/embed.js";
 import { checkReplica, type ReplicaOptions, startReplica } from "../library/create-replica.js";
 import { shown } from "../library/node/option-values.js";
 import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
-import type { ReplicaNetwork } from "../library/replica/custom/network.js";
 import type { ReplicaEvents } from "../library/replica/status.js";
 import { facadeOf } from "../sqlite/database/facade.js";
 import { fetchOf } from "../sqlite/database/hrana/fetch.js";
 import type { DatabaseFetch } from "../sqlite/database/hrana/fetch-type.js";
 import { type DatabaseListener, type ListenOptions, wholeNumber } from "../sqlite/database/listen-options.js";
 import { Listeners } from "./listeners.js";
+import { isLone, LONE_OPTIONS, platformCheckingMembers, refuseMember } from "./lone-replica.js";
 import { type Opened, openOnce } from "./open-databases.js";
 import type { Entry } from "./pages/changes/entry.js";
 import { pagesFolder } from "./pages/files/node-disk.js";
@@ -23,7 +23,7 @@ import { Pages } from "./pages/pages.js";
 import type { SessionTimeouts } from "./sessions/context.js";
 import { prismaMigrator } from "./sessions/prisma-migrator.js";
 import { MOST_OWN_STREAMS, Sessions } from "./sessions/sessions.js";
-import { NODE_INSPECTOR, nodeThreads } from "./threads/node-threads.js";
+import { nodeInspector, nodeThreads } from "./threads/node-threads.js";
 
 /**
  * Those of `createReplica`, without `machine`. Without `id`, `members`, `join` and `discover`, the database has one
@@ -64,9 +64,9 @@ export interface ReplicatedDatabase
   readonly prismaFetch: DatabaseFetch;
   /**
    * Calls `work` while no other replica writes, and no other call of this method runs on any replica. Use it for your
-   * ORM's migrator: statements that this process begins meanwhile have no time limit. If this replica loses the write
-   * lock and another one writes, the later writes of `work` fail with `SQLITE_BUSY`; if none of them had been
-   * committed, `work` is called again, up to three times in all.
+   * ORM's migrator: until it ends, statements that this process has begun meanwhile have no time limit. If this
+   * replica loses the write lock and another one writes, the later writes of `work` fail with `SQLITE_BUSY`; if none of
+   * them had been committed, `work` is called again, up to three times in all.
    */
   exclusively<Result>(
     work: (connection: ExclusiveConnection) => Result | PromiseLike<Result>,
@@ -93,26 +93,6 @@ const OPTIONS = [
   "idleTransactionMs",
   "statementTimeoutMs",
 ];
-/** With any of these, a missing `members` is a mistake, and each process would silently get a database of its own. */
-const OF_CLUSTERS = [
-  "id",
-  "members",
-  "join",
-  "discover",
-  "address",
-  "listen",
-  "network",
-  "tls",
-  "secret",
-] as const;
-const NO_NETWORK: ReplicaNetwork = {
-  async open() {},
-  connect() {},
-  disconnect() {},
-  send() {},
-  async close() {},
-};
-const ALONE = { id: 1, members: { 1: "127.0.0.1:0" }, network: NO_NETWORK };
 
 /**
  * Starts a replica of an SQLite database, or returns the one that this process already runs on that directory. Throws a
@@ -138,12 +118,13 @@ function start(
   options: Omit<DatabaseOptions, keyof SessionTimeouts>,
   timeouts: SessionTimeouts,
 ): Opened<ReplicatedDatabase> {
-  const isAlone = OF_CLUSTERS.every((name) => options[name] === undefined);
-  const machine = nodePageMachine(NODE_INSPECTOR);
+  const isAlone = isLone(options);
+  const closing = new AbortController();
+  const machine = nodePageMachine(nodeInspector(closing.signal));
   const started = startReplica(
     checkReplica<Entry, boolean, never, never>(
-      { waitsForLock: true, checksReplay: true },
-      { ...options, ...(isAlone && ALONE), machine },
+      { waitsForLock: true, checksReplay: true, platform: platformCheckingMembers(options) },
+      { ...options, ...(isAlone && LONE_OPTIONS), machine },
     ),
   );
   const { replica } = started;
@@ -170,16 +151,11 @@ function start(
         sessions.exclusively((connection) => work({ fetch: fetchOf(connection) })),
       listen: (checked) => listeners.listen(checked),
       async close() {
+        closing.abort(new Error("the database was closed before the file had been checked"));
         sessions.writers.releaseLock();
         await Promise.all([sessions.context.threads.close(), embedded.close()]);
       },
     },
   );
   return { database, isOpen: () => replica.isOpen && !replica.isClosing };
-}
-
-async function refuseMember(): Promise<never> {
-  throw new TypeError(
-    "this database has no port for other replicas: open it again with id: 1, and with only its own address in members",
-  );
 }

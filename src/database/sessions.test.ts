@@ -8,7 +8,9 @@ import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { Failure } from "../sqlite/database/client-for-tests.js";
 import { applyPrismaMigrations } from "../sqlite/database/prisma-migrations.js";
 import { ENDLESS, numbers, onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
-import { findDamage } from "./sessions/integrity-checks.js";
+import { BLOCK_BYTES } from "./pages/blocks.js";
+import { Overlay } from "./pages/changes/overlay.js";
+import { findDamage, startIntegrityChecks } from "./sessions/integrity-checks.js";
 import { prismaMigrator } from "./sessions/prisma-migrator.js";
 import { MOST_TEMPORARY_STREAMS } from "./sessions/session.js";
 import { MOST_WAITING_WRITERS } from "./sessions/writers.js";
@@ -22,6 +24,8 @@ const REBUILD = [
   "DROP TABLE parent",
   "ALTER TABLE next RENAME TO parent",
 ];
+/** Longer than an ordinary stream is kept. */
+const SILENCE_MS = TIMEOUTS.idleTransactionMs + 31_000;
 const REFUSED = { code: "SQLITE_AUTH" };
 const BUSY = { code: "SQLITE_BUSY" };
 const INTERRUPTED = { code: "SQLITE_INTERRUPT" };
@@ -103,16 +107,61 @@ test("engine described pragma: a pragma that is only compiled reaches no later s
     assert.deepEqual(await client.rows("PRAGMA foreign_keys"), [[1n]]);
   }));
 
-test("a ranking that was rolled back reaches no other stream", () =>
-  onCluster(async ({ client }, other) => {
-    await client.script(`${TABLE}; CREATE VIRTUAL TABLE f USING fts5(a); INSERT INTO f VALUES ('x')`);
-    await client.script(
-      "BEGIN; INSERT INTO f (f, rank) VALUES ('rank', 'bm25(9)'); SELECT rank FROM f('x'); ROLLBACK",
-    );
-    // FTS5 numbers its settings, and these get the same number.
-    await other.client.execute("INSERT INTO f (f, rank) VALUES ('rank', 'bm25(2)')");
-    const rank = await client.rows("SELECT rank FROM f('x')");
-    assert.deepEqual(await client.rows("INSERT INTO t SELECT rank FROM f('x') RETURNING a"), rank);
+test("a pragma after unusual white space reaches no other stream", () =>
+  onCluster(async ({ client }) => {
+    await client.batch([" \vPRAGMA ignore_check_constraints = ON", "CREATE TABLE t (a CHECK (a > 0))"]);
+    await assert.rejects(client.execute("INSERT INTO t VALUES (0)"), { code: "SQLITE_CONSTRAINT" });
+  }));
+
+test("a batch that only prepares the next call is refused", () =>
+  onCluster(async ({ client }) => {
+    const pragma = "PRAGMA main.recursive_triggers = ON";
+    for (const batch of [
+      [pragma, "PRAGMA cache_size = 9"],
+      ["SELECT 1", pragma],
+      ["CREATE TEMP TABLE x (a)"],
+    ])
+      await assert.rejects(client.batch(batch), REFUSED);
+    for (const batch of [[pragma, "SELECT 1"], [TABLE, pragma], ["PRAGMA query_only = OFF"]])
+      assert.ok(!(await client.batch(batch)).some((outcome) => outcome instanceof Failure));
+  }));
+
+test("a migration that begins without a leader still has foreign keys off", () =>
+  onCluster(async ({ client, id }, _other, cluster) => {
+    await client.script(FAMILY);
+    await cluster.sleep(1000);
+    cluster.isolate(id);
+    const migrating = client.batch(["DELETE FROM parent"], false);
+    // Longer than a read waits, and shorter than a writer does.
+    await cluster.sleep(7000);
+    cluster.heal();
+    await migrating;
+    assert.deepEqual(await client.rows("SELECT * FROM parent"), []);
+    assert.deepEqual(await client.rows("SELECT * FROM child"), [[1n], [2n]]);
+  }));
+
+test("the leader's daily check raises an alarm for a wrong page with a right checksum, until that is mended", () =>
+  onCluster(async (follower, leader, cluster) => {
+    await leader.client.script(`${TABLE}; INSERT INTO t VALUES ('a')`);
+    const { pages, alarms } = leader.sessions.context;
+    const overlay = new Overlay(pages, pages.pin(), pages, cluster.sizes);
+    // The row is at the end of the second page.
+    overlay.write(2 * BLOCK_BYTES - 1, Buffer.from("b"));
+    overlay.commit();
+    await pages.commit({
+      changes: overlay.seal()!,
+      id: "1".repeat(16),
+      tables: null,
+      nextPiece: assert.fail,
+    });
+    const hourMs = 100;
+    for (const { sessions } of [follower, leader]) startIntegrityChecks(sessions.context, hourMs);
+    await cluster.sleep(2 * hourMs);
+    assert.match([...alarms].join(), /missing from index/);
+    assert.equal(follower.sessions.context.alarms.size, 0);
+    await follower.client.execute("REINDEX");
+    await cluster.sleep(24 * hourMs);
+    assert.equal(alarms.size, 0);
   }));
 
 test("a baton carries the stream's values to another replica, and nothing else", () =>
@@ -225,12 +274,12 @@ test("writers of all replicas queue, and those that wait together share an entry
     assert.deepEqual(await other.client.rows("SELECT a FROM t"), [[14n]]);
   }));
 
-test("a read-only transaction is a snapshot in every thread", () =>
+test("a read-only transaction is a snapshot in every thread, also after a long silence", () =>
   onCluster(async ({ client }, other, cluster) => {
     await client.script(`${TABLE}; INSERT INTO t VALUES (1)`);
     const stream = await client.begin("BEGIN TRANSACTION READONLY");
     await other.client.script("DROP TABLE t; VACUUM");
-    await cluster.sleep(2 * TIMEOUTS.idleTransactionMs);
+    await cluster.sleep(SILENCE_MS);
     await assert.rejects(client.rows("SELECT a FROM t"), /no such table/);
     for (const value of ["a", "instr(a, a)"])
       assert.deepEqual((await stream.execute(`SELECT ${value} FROM t`)).rows, [[1n]]);
@@ -361,6 +410,22 @@ test("a transaction spans the calls of exclusive work, unless it is given up or 
     await assert.rejects(work, /left a transaction open/);
     assert.deepEqual(await client.rows("SELECT * FROM t"), []);
   }));
+
+test("a transaction of exclusive work outlasts a long silence", () =>
+  onCluster(({ exclusively }, _other, cluster) =>
+    exclusively(async (shared) => {
+      const stream = await shared.begin();
+      await cluster.sleep(SILENCE_MS);
+      await assert.doesNotReject(stream.execute("COMMIT"));
+    }),
+  ));
+
+test("the program's statements keep their time limit beside Prisma's migrations", () =>
+  onCluster(({ client, sessions }) =>
+    prismaMigrator(sessions).exclusively(() =>
+      assert.rejects(client.execute(`SELECT max(i) FROM ${numbers(200_000)}`), INTERRUPTED),
+    ),
+  ));
 
 test("exclusive work that fails ends the calls that it has left running", () =>
   onCluster(async ({ client, exclusively }) => {

@@ -25,7 +25,7 @@ import { extractDatabase, openDatabase, type ReplicatedDatabase } from "./index.
 import type { PageMachine } from "./pages/machine.js";
 import { nodePageMachine } from "./pages/node-machine.js";
 import { filling, NO_META, write } from "./pages/writes-for-tests.js";
-import { NODE_INSPECTOR } from "./threads/node-threads.js";
+import { nodeInspector } from "./threads/node-threads.js";
 
 const ROWS = "CREATE TABLE t (a); INSERT INTO t (rowid, a) VALUES (7, 'seven')";
 const TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY 1";
@@ -73,7 +73,7 @@ async function backupOf(database: Pick<ReplicatedDatabase, "snapshot">): Promise
 }
 
 async function newMachine(t: TestContext): Promise<PageMachine> {
-  const machine = nodePageMachine(NODE_INSPECTOR);
+  const machine = nodePageMachine(nodeInspector(new AbortController().signal));
   await machine.durable.openIn({ dataDir: scratchFolder(), mustSync: false, tell: assert.fail });
   t.after(() => machine.durable.close());
   return machine;

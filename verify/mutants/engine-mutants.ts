@@ -78,6 +78,14 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     tests: SESSIONS,
   },
   {
+    name: "engine kept ranking",
+    what: "a connection that has changed the settings of a virtual table is used again",
+    file: "src/database/engine/connection.ts",
+    find: "&& !this.#hasHiddenState",
+    replace: "",
+    tests: CONNECTION,
+  },
+  {
     name: "engine failed commit",
     what: "a statement that fails has no entry",
     file: "src/database/threads/runner.ts",

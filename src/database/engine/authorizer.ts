@@ -56,7 +56,7 @@ export class Facts {
   inserts = false;
   droppedTable: string | null = null;
   pragma: { readonly name: string; readonly argument: string | null } | null = null;
-  /** FTS5 keeps its settings in the connection too, where no rollback undoes them. */
+  /** FTS5 keeps its settings in the connection too, and does not promise that a rollback undoes them there. */
   configuresVirtualTable = false;
 
   constructor(sql: string) {

@@ -121,3 +121,21 @@ test("engine endless instruction: a scan within one instruction is interrupted",
   }
   assert.deepEqual(run("SELECT count(*) FROM t"), [[256n]]);
 });
+
+// The pinned SQLite forgets a ranking that is rolled back, so no query could show this.
+test("engine kept ranking: a connection that has configured a virtual table serves no other stream", () => {
+  const { engine, draft, run } = connect();
+  run("CREATE VIRTUAL TABLE f USING fts5(a)");
+  const connection = new Connection(engine, draft, false);
+  connection.lend(draft, NEW_STREAM);
+  const isReusableAfter = (write: string): boolean => {
+    for (const sql of ["BEGIN", write, "ROLLBACK"])
+      connection.execute(
+        { ...NO_ARGUMENTS, sql, wantsRows: false },
+        { mode: "ordinary", mostBytes: 0, interruption: () => null },
+      );
+    return connection.isReusable;
+  };
+  assert.equal(isReusableAfter("INSERT INTO f VALUES ('x')"), true);
+  assert.equal(isReusableAfter("INSERT INTO f (f, rank) VALUES ('rank', 'bm25(9)')"), false);
+});

@@ -1,7 +1,7 @@
 // The little that is read of SQL before SQLite gets it: where a statement ends, and its first words. All of it takes
 // linear time and keeps no list of tokens, because a script may be a dump of many megabytes.
 
-const SPACE = /[ \t\n\f\r\ufeff]+/y;
+const SPACE = /[ \t\n\v\f\r\ufeff]+/y;
 const WORD = /[\w$\u0080-\uffff]+/y;
 const CLOSING: Readonly<Record<string, string>> = {
   "'": "'",

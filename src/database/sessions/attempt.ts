@@ -1,11 +1,11 @@
 // One attempt to make the next state, in a writer's turn: it pins the present state, runs tasks on a draft of it in a
 // worker, proposes the changes, and tells the worker how that has ended.
 import { assert } from "../../base/assert.js";
-import type { Client } from "../../sqlite/database/sessions/call.js";
 import { SqlError } from "../../sqlite/database/statements/sql-error.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
 import type { Changes } from "../pages/changes/overlay.js";
 import type { Ran, Task } from "../threads/messages.js";
+import type { TaskClient } from "../threads/signals.js";
 import type { Thread } from "../threads/thread.js";
 import type { Context } from "./context.js";
 
@@ -44,10 +44,10 @@ export class Attempt {
     }
   }
 
-  run(tasks: readonly Task[], clients: readonly Client[]): Promise<Ran> {
+  run(tasks: readonly Task[], clients: readonly TaskClient[]): Promise<Ran> {
     assert(!this.#hasEnded, "an attempt runs only in its turn");
     const running = this.thread.run({ kind: "run", snapshot: this.base, draft: this.#id, tasks }, clients);
-    if (tasks.every(({ timeoutMs }) => Number.isFinite(timeoutMs))) return running;
+    if (!clients.some(({ isUnlimited }) => isUnlimited)) return running;
     const context = this.#context;
     const { clock } = context.replica;
     const timer = clock.at(clock.now() + context.timeouts.statementTimeoutMs, () =>

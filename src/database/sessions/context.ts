@@ -21,6 +21,8 @@ export class Context implements GateAccess {
   readonly threads: ThreadPool;
   readonly inPlace: InPlace;
   readonly alarms = new Set<string>();
+  /** Stands for the work that the program has given to `exclusively`, while that runs. */
+  exclusiveWork: symbol | null = null;
   #streams = 0;
 
   constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {

@@ -9,10 +9,10 @@ import type { Context } from "./context.js";
 import { readOn } from "./reading.js";
 
 const HOUR_MS = 3_600_000;
-const EVERY_MS = 24 * HOUR_MS;
+const EVERY_HOURS = 24;
 
-/** Returns the function that ends them. */
-export function startIntegrityChecks(context: Context): () => void {
+/** Returns the function that ends them. Tests shorten the hour. */
+export function startIntegrityChecks(context: Context, hourMs = HOUR_MS): () => void {
   const { replica } = context;
   let alarm = "";
   const onVerdict = (damage: string | null): void => {
@@ -21,9 +21,9 @@ export function startIntegrityChecks(context: Context): () => void {
     alarm = `SQLite finds the database damaged on all replicas (${damage}): run REINDEX if that names an index, and otherwise restore a backup`;
     context.raiseAlarm(alarm);
   };
-  return repeat(replica.clock, HOUR_MS, () => {
+  return repeat(replica.clock, hourMs, () => {
     const isDue = replica.leadingBallot !== 0 || context.alarms.has(alarm);
-    if (!isDue) return HOUR_MS;
+    if (!isDue) return hourMs;
     findDamage(context).then(onVerdict, (error: unknown) => {
       if (replica.isOpen)
         replica.report(
@@ -31,7 +31,7 @@ export function startIntegrityChecks(context: Context): () => void {
           error,
         );
     });
-    return EVERY_MS;
+    return EVERY_HOURS * hourMs;
   });
 }
 
@@ -45,7 +45,7 @@ export async function findDamage(context: Context): Promise<string | null> {
     form: "plain",
     mode: "readOnly",
     mostBytes: 1 << 20,
-    timeoutMs: EVERY_MS,
+    timeoutMs: EVERY_HOURS * HOUR_MS,
   };
   const snapshot = await context.pinLatest();
   try {

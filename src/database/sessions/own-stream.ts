@@ -5,12 +5,14 @@ import { transactionWouldEnd } from "../../sqlite/database/hrana/carry-over.js";
 import type { Description } from "../../sqlite/database/hrana/responses.js";
 import type { Outcome } from "../../sqlite/database/machine/results.js";
 import { refused, SqlError } from "../../sqlite/database/statements/sql-error.js";
-import { statementsOf } from "../engine/sql-text.js";
+import { firstTokens, statementsOf, unquoted } from "../engine/sql-text.js";
 import { encodeValues } from "../engine/stream-values.js";
 import { plainQuery } from "../threads/runner.js";
 import type { Session } from "./session.js";
 import { isControl, kindOf } from "./statement-kind.js";
 
+/** A snapshot keeps nobody waiting. It ends at all only because HTTP does not tell that its client has died. */
+export const LONG_SILENCE_MS = 3_600_000;
 /** A script is read in parts of at most so many statements, or little more than so many characters. */
 const PART_STATEMENTS = 1000;
 const PART_LENGTH = 1 << 18;
@@ -42,6 +44,10 @@ export class OwnStream implements StreamSession {
   get idleState(): string | null {
     const { isAutocommit, hasTemporaryObjects, values } = this.session;
     return isAutocommit && !hasTemporaryObjects ? encodeValues(values) : null;
+  }
+
+  get extraSilenceMs(): number {
+    return this.session.isInReadOnlyTransaction ? LONG_SILENCE_MS : 0;
   }
 
   beginPipeline(): void {
@@ -85,9 +91,12 @@ export class OwnStream implements StreamSession {
   whole(begin: string, queries: readonly Query[]): WholeTransaction | null {
     if (queries.some(({ sql }) => isControl(kindOf(sql)))) return null;
     const mode = kindOf(begin) === "beginReadOnly" ? "readOnly" : "ordinary";
-    return (mostBytes) => {
+    return async (mostBytes) => {
+      const { commits } = this.session;
       for (const query of queries) this.#noteUse(query);
-      return this.session.runWhole(queries, mode, mostBytes);
+      const outcomes = await this.session.runWhole(queries, mode, mostBytes);
+      if (this.session.commits === commits) this.#noteUnusedAtEnd(queries);
+      return outcomes;
     };
   }
 
@@ -131,6 +140,18 @@ export class OwnStream implements StreamSession {
     return outcomes;
   }
 
+  /** For a batch that has written nothing, and so can still be refused. */
+  #noteUnusedAtEnd(queries: readonly Query[]): void {
+    const last = queries.findLastIndex(({ sql }) => kindOf(sql) !== "pragma");
+    this.#hasUnusedTemporary = last >= 0 && kindOf(queries[last]!.sql) === "temporary";
+    for (const { sql } of queries.slice(last + 1)) {
+      const name = pragmaSetBy(sql);
+      // Within a transaction, SQLite ignores foreign_keys.
+      const isDecisive = name !== null && name !== "foreign_keys" && DECISIVE_PRAGMAS.includes(name);
+      if (isDecisive && name in this.session.values.pragmas) this.#unusedPragmas.push(name);
+    }
+  }
+
   /** An error at the end would hide that a transaction has been committed, so nothing in one counts as unused. */
   #noteUse({ sql }: Query, isAutocommit = false): void {
     const kind = kindOf(sql);
@@ -139,4 +160,11 @@ export class OwnStream implements StreamSession {
     const onlyReads = kind === "read" && isAutocommit && !this.session.values.hasWritten;
     this.#unusedPragmas = this.#unusedPragmas.filter((name) => name === "foreign_keys" && onlyReads);
   }
+}
+
+/** Null for a pragma without a value. */
+function pragmaSetBy(sql: string): string | null {
+  const tokens = firstTokens(sql, 5);
+  const sign = tokens.findIndex((token) => token === "=" || token === "(");
+  return sign < 0 ? null : unquoted(tokens[sign - 1]!).toLowerCase();
 }

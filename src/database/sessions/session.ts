@@ -17,7 +17,13 @@ import { Attempt } from "./attempt.js";
 import type { Context } from "./context.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
 import { readAnywhere, readOn } from "./reading.js";
-import { endsTransaction, isControl, kindOf, type StatementKind } from "./statement-kind.js";
+import {
+  endsTransaction,
+  foreignKeysSetBy,
+  isControl,
+  kindOf,
+  type StatementKind,
+} from "./statement-kind.js";
 import { type Done, doneOn, type Writers } from "./writers.js";
 
 export const MOST_TEMPORARY_STREAMS = 64;
@@ -48,6 +54,8 @@ export class Session {
   /** The worker that has its temporary objects, or had them until they were lost. */
   #home: Thread | null = null;
   #idleTimer: unknown;
+  /** The exclusive work during which its latest statement has begun. */
+  #begunDuring: symbol | null = null;
   values: StreamValues;
   /** How many of its tasks have committed something. */
   commits = 0;
@@ -63,6 +71,16 @@ export class Session {
 
   get isAutocommit(): boolean {
     return this.#transaction === null;
+  }
+
+  get isInReadOnlyTransaction(): boolean {
+    return this.#transaction?.kind === "readOnly";
+  }
+
+  /** Exclusive work may use the database's own fetch, and nothing tells those calls from the program's others. */
+  get isUnlimited(): boolean {
+    if (this.#origin !== "program") return this.#origin === "migrator";
+    return this.#begunDuring !== null && this.#begunDuring === this.#context.exclusiveWork;
   }
 
   get hasTemporaryObjects(): boolean {
@@ -112,6 +130,7 @@ export class Session {
 
   async #step<T>(work: () => Promise<T>): Promise<T | SqlError> {
     this.#context.replica.clock.cancel(this.#idleTimer);
+    this.#begunDuring = this.#context.exclusiveWork;
     try {
       if (this.isGone) throw clientHasGone();
       if (this.#transaction?.kind !== "failed") this.#checkHome();
@@ -167,15 +186,26 @@ export class Session {
       );
     if (kind === "savepoint")
       return this.#runInTurn(await this.#beginWriting(false), this.#taskOf([first], "plain", mostBytes));
+    const hasForeignKeys = kind === "pragma" ? foreignKeysSetBy(first.sql) : null;
+    if (hasForeignKeys !== null) return this.#switchForeignKeys(hasForeignKeys);
     const together = leading(queries, (next) => next === "write" && this.#home === null);
     return this.#runAlone(this.#taskOf(together, "plain", mostBytes));
   }
 
+  /**
+   * libSQL's `migrate()` sends this pragma around its transaction, and goes on whatever the result is. So it must not
+   * fail, as a read does while there is no leader: the migration's deletes would cascade.
+   */
+  async #switchForeignKeys(isOn: boolean): Promise<null> {
+    const { foreign_keys: _before, ...others } = this.values.pragmas;
+    this.values = { ...this.values, pragmas: isOn ? others : { ...others, foreign_keys: 0 } };
+    // If it gets no turn now, the next statement asks again, and reports the error.
+    if (this.#endTurn === null && this.#keepsTurn(this.values)) await this.#takeTurn().catch(sqlErrorOf);
+    return null;
+  }
+
   #taskOf(queries: readonly Query[], form: Form, mostBytes: number, mode: Mode = "ordinary"): Task {
-    const { gate, timeouts } = this.#context;
-    // A migrator may use the database's own fetch, and nothing tells its calls from the program's others.
-    const isUnlimited = this.#origin !== "port" && gate.isExclusive;
-    const timeoutMs = isUnlimited ? Number.POSITIVE_INFINITY : timeouts.statementTimeoutMs;
+    const timeoutMs = this.#context.timeouts.statementTimeoutMs;
     return { stream: this.#stream, values: this.values, queries, form, mode, mostBytes, timeoutMs };
   }
 

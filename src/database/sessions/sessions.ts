@@ -17,7 +17,7 @@ import { Writers } from "./writers.js";
 
 /** Calls and transactions of this process that are open at a time. */
 export const MOST_OWN_STREAMS = 65_536;
-/** Nothing can have come before it. */
+/** A migrator has no earlier stream, so `changes()` and `last_insert_rowid()` are never refused. */
 const NEW_CONNECTION = { ...NEW_STREAM, hasInserted: true, hasWritten: true };
 
 export class Sessions {
@@ -67,6 +67,7 @@ export class Sessions {
     const limits = { maxAnswerBytes: MOST_ANSWER_BYTES, maxStreams: MOST_OWN_STREAMS };
     const shared = new SharedConnection(this.migratorSession(), this.backend("migrator"), limits);
     this.#shared = shared;
+    this.context.exclusiveWork = Symbol();
     let result: T;
     let wasOpen: boolean;
     try {
@@ -75,6 +76,7 @@ export class Sessions {
       shared.abandon();
       throw error;
     } finally {
+      this.context.exclusiveWork = null;
       wasOpen = await shared.close();
       this.#shared = null;
     }

@@ -10,7 +10,7 @@ import {
   type ServiceLimits,
 } from "../../sqlite/database/hrana/service.js";
 import { plainQuery } from "../threads/runner.js";
-import { OwnStream } from "./own-stream.js";
+import { LONG_SILENCE_MS, OwnStream } from "./own-stream.js";
 import type { Session } from "./session.js";
 
 /** Closing it drops nothing. */
@@ -20,6 +20,10 @@ class SharedStream extends OwnStream {
   constructor(session: Session, onRequest: (stream: SharedStream) => void) {
     super(session);
     this.#onRequest = onRequest;
+  }
+
+  override get extraSilenceMs(): number {
+    return LONG_SILENCE_MS;
   }
 
   override beginPipeline(): void {

@@ -62,3 +62,9 @@ export function isControl(kind: StatementKind): boolean {
 export function endsTransaction(kind: StatementKind): boolean {
   return kind === "commit" || kind === "rollback";
 }
+
+/** Null unless the statement turns foreign keys on or off, in the words that libSQL's clients use. */
+export function foreignKeysSetBy(sql: string): boolean | null {
+  const value = /^PRAGMA FOREIGN_KEYS = (ON|OFF)$/.exec(headOf(sql, 5))?.[1];
+  return value === undefined ? null : value === "ON";
+}

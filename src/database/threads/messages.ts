@@ -26,7 +26,7 @@ export interface Task {
   readonly mode: Mode;
   /** For the rows of all results. */
   readonly mostBytes: number;
-  /** For each statement. May be infinite. */
+  /** For each statement, unless its client `isUnlimited`. */
   readonly timeoutMs: number;
 }
 

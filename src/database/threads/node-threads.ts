@@ -54,18 +54,20 @@ export function nodeThreads(pages: Pages, folder: string): ThreadPlatform {
   };
 }
 
-async function inspectInWorker(kind: Inspection, path: string, signal?: CancelSignal): Promise<void> {
+async function inspectInWorker(kind: Inspection, path: string, signal: CancelSignal): Promise<void> {
   const worker = startWorker({ kind, path });
   try {
-    const exit = once(worker, "exit");
-    const [status] = await (signal === undefined ? exit : untilCanceled(exit, signal));
+    const [status] = await untilCanceled(once(worker, "exit"), signal);
     if (status !== 0) throw new Error(`the thread that examines it has exited with status ${status}`);
   } finally {
     await worker.terminate();
   }
 }
 
-export const NODE_INSPECTOR: Inspector = {
-  adopt: (path) => inspectInWorker("adopt", path),
-  check: (path, signal) => inspectInWorker("check", path, signal),
-};
+/** `closing` ends the check of an import, which can take minutes. */
+export function nodeInspector(closing: CancelSignal): Inspector {
+  return {
+    adopt: (path) => inspectInWorker("adopt", path, closing),
+    check: (path, signal) => inspectInWorker("check", path, signal),
+  };
+}

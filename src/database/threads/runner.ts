@@ -175,7 +175,7 @@ export class Runner {
     let deadline = this.#host.now() + timeoutMs;
     const interruption = (): SqlError | null => {
       if (signals?.isGone(index)) return abandoned();
-      return this.#host.now() > deadline ? timedOut(timeoutMs) : null;
+      return this.#host.now() > deadline && !signals?.isUnlimited(index) ? timedOut(timeoutMs) : null;
     };
     return (mostBytes) => {
       signals?.beginStatement(index);

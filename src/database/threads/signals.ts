@@ -1,4 +1,5 @@
 // The shared memory through which the main thread watches and interrupts a worker that is too busy for messages.
+import type { Client } from "../../sqlite/database/sessions/call.js";
 import type { SqlError } from "../../sqlite/database/statements/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
 
@@ -6,12 +7,19 @@ import { Code, sqliteError } from "../engine/codes.js";
 export const MOST_TASKS = 256;
 const TASK = 0;
 const STATEMENTS = 1;
-const FIRST_GONE = 2;
+const FIRST_CLIENT = 2;
+const ClientState = { ordinary: 0, gone: 1, unlimited: 2 } as const;
+
+/** Who waits for a task. Its properties can change while that runs. */
+export interface TaskClient extends Client {
+  /** While this is true, the task's time limit does not apply. */
+  readonly isUnlimited?: boolean;
+}
 
 export class Signals {
   readonly words: Int32Array;
 
-  constructor(words: Int32Array = new Int32Array(new SharedArrayBuffer(4 * (FIRST_GONE + MOST_TASKS)))) {
+  constructor(words: Int32Array = new Int32Array(new SharedArrayBuffer(4 * (FIRST_CLIENT + MOST_TASKS)))) {
     this.words = words;
   }
 
@@ -35,11 +43,16 @@ export class Signals {
   }
 
   isGone(task: number): boolean {
-    return Atomics.load(this.words, FIRST_GONE + task) !== 0;
+    return Atomics.load(this.words, FIRST_CLIENT + task) === ClientState.gone;
   }
 
-  setGone(task: number, isGone: boolean): void {
-    Atomics.store(this.words, FIRST_GONE + task, Number(isGone));
+  isUnlimited(task: number): boolean {
+    return Atomics.load(this.words, FIRST_CLIENT + task) === ClientState.unlimited;
+  }
+
+  setClient(task: number, { isGone, isUnlimited }: TaskClient): void {
+    const waiting = isUnlimited ? ClientState.unlimited : ClientState.ordinary;
+    Atomics.store(this.words, FIRST_CLIENT + task, isGone ? ClientState.gone : waiting);
   }
 }
 

@@ -3,13 +3,12 @@
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
-import type { Client } from "../../sqlite/database/sessions/call.js";
 import { busy, SqlError } from "../../sqlite/database/statements/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
 import type { Piece } from "../pages/changes/overlay.js";
 import { errorOf, type Notice, type Ran, type Reply, type Request, type Run } from "./messages.js";
 import type { ThreadPlatform, WorkerPort } from "./port.js";
-import { abandoned, Signals, timedOut } from "./signals.js";
+import { abandoned, Signals, type TaskClient, timedOut } from "./signals.js";
 
 export const WATCH_MS = 50;
 /** How long a statement gets to end itself. */
@@ -34,7 +33,7 @@ export interface ThreadContext {
 interface Call {
   readonly request: Request;
   /** One for each task. */
-  readonly clients: readonly Client[];
+  readonly clients: readonly TaskClient[];
   resolve(reply: Reply): void;
   reject(error: SqlError): void;
 }
@@ -70,7 +69,7 @@ export class Thread {
   }
 
   /** Rejects with an `SqlError`. */
-  async run(request: Run, clients: readonly Client[]): Promise<Ran> {
+  async run(request: Run, clients: readonly TaskClient[]): Promise<Ran> {
     const reply = await this.#call(request, clients);
     assert(reply.kind === "ran", "a reply fits its request");
     this.isBloated = reply.isBloated;
@@ -101,7 +100,7 @@ export class Thread {
     return this.#ended.done;
   }
 
-  #call(request: Request, clients: readonly Client[]): Promise<Reply> {
+  #call(request: Request, clients: readonly TaskClient[]): Promise<Reply> {
     if (this.#ended !== null) return Promise.reject(this.#ended.error);
     return new Promise((resolve, reject) => {
       if (this.#calls.push({ request, clients, resolve, reject }) === 1) this.#postNext();
@@ -111,13 +110,13 @@ export class Thread {
   #postNext(): void {
     const [call] = this.#calls;
     if (call === undefined) return;
-    this.#signalGone(call);
+    this.#signalClients(call);
     this.#port.post(call.request);
     this.#watchLater();
   }
 
-  #signalGone({ clients }: Call): void {
-    for (const [index, { isGone }] of clients.entries()) this.#signals.setGone(index, isGone);
+  #signalClients({ clients }: Call): void {
+    for (const [index, client] of clients.entries()) this.#signals.setClient(index, client);
   }
 
   #onReply(reply: Reply): void {
@@ -150,7 +149,7 @@ export class Thread {
       const [call] = this.#calls;
       if (call === undefined) return;
       this.#watchLater();
-      this.#signalGone(call);
+      this.#signalClients(call);
       if (call.request.kind === "run") this.#endIfStuck(call.request);
     });
   }
@@ -163,6 +162,7 @@ export class Thread {
     const isGone = this.#signals.isGone(task);
     if (this.#watched.statement !== statements)
       this.#watched = { statement: statements, dueAt: now + timeoutMs };
+    if (this.#signals.isUnlimited(task)) this.#watched.dueAt = Math.max(this.#watched.dueAt, now);
     if (isGone) this.#watched.dueAt = Math.min(this.#watched.dueAt, now);
     if (now >= this.#watched.dueAt + GRACE_MS) this.#endFor(task, isGone ? abandoned() : timedOut(timeoutMs));
   }

@@ -26,6 +26,8 @@ export interface StreamSession {
   readonly isAutocommit: boolean;
   /** All that the session consists of, for a baton. Null if there is more to it, such as a transaction. */
   readonly idleState: string | null;
+  /** How much longer than usual its client may now be silent, before the stream is closed. */
+  readonly extraSilenceMs?: number;
   /** The session calls this before a statement that may open a transaction. */
   onBegin: () => void;
   beginPipeline(): void;

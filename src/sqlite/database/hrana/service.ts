@@ -142,7 +142,8 @@ export class HranaService {
     const { idleState } = stream;
     const baton = batonOf(options.randomHex(16), idleState);
     if (idleState !== null && !stream.hasStoredSql) return baton;
-    const timer = clock.at(clock.now() + idleTransactionMs + LINGER_MS, () => this.closeStream(baton));
+    const expiresAt = clock.now() + idleTransactionMs + LINGER_MS + stream.extraSilenceMs;
+    const timer = clock.at(expiresAt, () => this.closeStream(baton));
     this.#waiting.set(baton, { stream, timer });
     return baton;
   }

@@ -38,6 +38,10 @@ export class Stream {
     return this.#session.idleState;
   }
 
+  get extraSilenceMs(): number {
+    return this.#session.extraSilenceMs ?? 0;
+  }
+
   get hasStoredSql(): boolean {
     return this.#stored.size > 0;
   }

@@ -111,10 +111,6 @@ export class WriteGate {
     return exclusion;
   }
 
-  get isExclusive(): boolean {
-    return this.#exclusion !== null;
-  }
-
   /** As `ReplicatedDatabase` says. `turn` is that of `WriterQueue`. */
   exclusively<T>(work: () => T | PromiseLike<T>, turn: () => Promise<() => void>): Promise<T> {
     if (this.#within.getStore() === this.#exclusion) return Promise.resolve().then(work);
