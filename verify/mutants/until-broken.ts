@@ -43,6 +43,9 @@ const TCP_ROUND = Math.min(6, ROUNDS - 1);
 
 async function campaign(): Promise<Found> {
   const runs = Array.from({ length: ROUNDS }, (_, round) => runsOf(round)).flat();
+  // A rare bug may have been caught by a longer campaign.
+  const [, earlier] = /^seed (\d+)/.exec(values.first ?? "") ?? [];
+  if (earlier !== undefined && !SEEDS.includes(Number(earlier))) runs.push(simulationOf(Number(earlier)));
   runs.sort((a, b) => Number(b.name === values.first) - Number(a.name === values.first));
   for (const { name, run } of runs) {
     const violation = await run();
@@ -52,17 +55,23 @@ async function campaign(): Promise<Found> {
 }
 
 function runsOf(round: number): Run[] {
-  const seed = SEEDS[round]!;
-  const simulate = async () => (await runSeed(seed, 0, values.leases)).violation;
-  if (values.leases) return [{ name: `seed ${seed} with leases`, run: simulate }];
+  const simulation = simulationOf(SEEDS[round]!);
+  if (values.leases) return [simulation];
   return [
     ...walksOf(round).flatMap((number) => [
       { name: `walk ${number}`, run: () => violationOf(() => walk(walkOf(number))) },
       { name: `walk ${number} with changes`, run: () => violationOf(() => walk(changingWalkOf(number))) },
     ]),
-    { name: `seed ${seed}`, run: simulate },
+    simulation,
     ...(round === TCP_ROUND ? [{ name: "tcp", run: overTcp }] : []),
   ];
+}
+
+function simulationOf(seed: number): Run {
+  return {
+    name: values.leases ? `seed ${seed} with leases` : `seed ${seed}`,
+    run: async () => (await runSeed(seed, 0, values.leases)).violation,
+  };
 }
 
 function walksOf(round: number): number[] {
