@@ -8,7 +8,7 @@ import * as present from "../../../src/index.js";
 import { freePorts } from "../../support/free-port.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease, type RELEASES } from "./earlier-release.js";
+import { earlierRelease, type RELEASES, releasesSince } from "./earlier-release.js";
 
 type Synod = typeof present;
 type Shop = { orders: string[]; count?: number };
@@ -72,6 +72,6 @@ async function upgradeFrom(release: keyof typeof RELEASES, t: TestContext): Prom
   assert.doesNotMatch(faults.join("\n"), /differ|migration/);
 }
 
-for (const release of ["0.2.0", "0.3.0", "0.4.0", "0.5.0"] as const) {
+for (const release of releasesSince("0.2.0")) {
   test(`replicas of ${release} get this release, and then a migration`, (t) => upgradeFrom(release, t));
 }

@@ -8,7 +8,7 @@ import * as present from "../../../src/objects/index.js";
 import { freePorts } from "../../support/free-port.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease } from "./earlier-release.js";
+import { earlierRelease, releasesSince } from "./earlier-release.js";
 
 const IDS = [1, 2, 3];
 const KEYS = ["a", "b", "c", "d", "e", "f"];
@@ -29,7 +29,7 @@ function ticketsOf({ jsonObject }: typeof present) {
   });
 }
 
-for (const version of ["0.4.0", "0.5.0"] as const) {
+for (const version of releasesSince("0.4.0")) {
   for (const shards of [1, 3]) {
     test(`nodes of ${version} with ${shards} shards get this release, one after the other`, async (t) => {
       const entry = new URL("../dist/src/objects/index.js", pathToFileURL(earlierRelease(version)));
