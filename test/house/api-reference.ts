@@ -4,7 +4,7 @@ import { type Declaration, ENTRY_POINTS, surfaceOf } from "./declarations.js";
 const GUIDES: Readonly<Record<string, string>> = {
   synod: "[Your own state machine](../embedding.md)",
   "synod/client": "[The client](../client.md)",
-  "synod/database": "[Replicated SQLite](../sqlite.md)",
+  "synod/database": "[SQLite, replicated by its pages](../database.md)",
   "synod/drizzle": "[Drizzle](../drizzle.md)",
   "synod/paxos": "[Learning Paxos](../learning.md)",
   "synod/objects": "[Replicated objects](../objects.md)",
