@@ -23,6 +23,8 @@ const BUGS: readonly Mutant[] = [
     file: SESSIONS,
     find: " || number <= session.settled",
     replace: "",
+    // The search seldom delays an attempt for so long that its answer and a later call both overtake it.
+    tests: "src/objects/machine/call-sessions.test.ts",
   },
   {
     name: "shards call restarted",

@@ -34,3 +34,10 @@ test("a burst of large results is returned, but only some are kept", () => {
   assert.equal(sessions.once(ticket(1, 1, 1), 0, never), large);
   assert.throws(() => sessions.once(ticket(1, 1, 10), 0, never), Forgotten);
 });
+
+test("shards call late: a call that a later ticket has settled does not run again", () => {
+  const sessions = new CallSessions();
+  sessions.once(ticket(1, 1, 1), 0, () => "first");
+  sessions.once({ ...ticket(1, 1, 2), settled: 1 }, 0, () => "second");
+  assert.throws(() => sessions.once(ticket(1, 1, 1), 0, never), Forgotten);
+});

@@ -3,6 +3,7 @@
 import { basename, dirname } from "node:path";
 import { isNoSpace } from "../../../src/base/no-space.js";
 import { sleep } from "../../../src/base/wait.js";
+import { MachineMismatch } from "../../../src/library/machine/machine.js";
 import type { Platform } from "../../../src/library/node/platform.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import { DataDirectoryError } from "../../../src/library/wal/data-directory-error.js";
@@ -274,9 +275,11 @@ export class ShardMachine extends NodeMachine {
     // A data directory cannot be created on a full disk, and the node says so. The operator starts it again.
     if (this.#cluster.mayLackSpace && error instanceof DataDirectoryError && isNoSpace(error.cause))
       return true;
-    // Once it is removed, the others may raise their version before it stops.
-    const isOutdated =
-      error instanceof DataDirectoryError && this.running!.node.members().every(({ id }) => id !== this.id);
+    // Once it is removed, the others may raise their version, or that of their program, before it stops.
+    const hasOldProgram = error instanceof MachineMismatch && this.account !== this.#cluster.account;
+    const isOutdated = hasOldProgram
+      ? this.running!.node.members().every(({ id, goal }) => id !== this.id || goal === "gone")
+      : error instanceof DataDirectoryError && this.running!.node.members().every(({ id }) => id !== this.id);
     if (!(error instanceof MemberRemoved || isOutdated)) return super.expects(error);
     if (!this.isLeaving) this.#cluster.reach("a node comes back after its removal");
     this.isGone = true;
