@@ -130,6 +130,7 @@ const REPLACE_PARENT = "UPDATE OR REPLACE tree SET name = 'a' WHERE id = 2";
 
 for (const [way, schema, sql] of [
   ["the statement", TREE, REPLACE_PARENT],
+  ["a script that fails later", TREE, `${REPLACE_PARENT}; INSERT INTO tree (id) VALUES (3)`],
   [
     "a constraint",
     TREE.replace("UNIQUE", "UNIQUE ON CONFLICT REPLACE"),
@@ -160,4 +161,25 @@ for (const [way, schema, sql] of [
 
 test("a migration that would corrupt an index fails", () => {
   assert.throws(() => anySql([`${TREE}; ${REPLACE_PARENT}`]), /replace its own parent/);
+});
+
+test("a harmless update that may replace works beside a failing column, and beside earlier damage", async () => {
+  const harmless = { exec: "UPDATE OR REPLACE tree SET name = '1' WHERE id = 4" };
+  const schema = `${TREE}; INSERT INTO tree VALUES (4, NULL, '0')`;
+  const failing = await opened(
+    anySql([`${schema}; ALTER TABLE tree ADD x TEXT AS (json(name))`]),
+    scratchFolder(),
+  );
+  let suffix = "";
+  const slug = (name: string) => (name === "a" ? name + suffix : name);
+  const stale = await opened(
+    anySql([`${schema}; CREATE INDEX slugs ON tree (slug(name))`], driver, { slug }),
+    scratchFolder(),
+  );
+  suffix = "!";
+  for (const machine of [failing, stale]) {
+    execute(machine, harmless);
+    assert.deepEqual(column(machine.query({ all: "SELECT name FROM tree WHERE id = 4" })), ["1"]);
+    await machine.durable.close();
+  }
 });

@@ -1,6 +1,7 @@
 // SQLite corrupts an index if an UPDATE replaces its row's own parent, and a foreign key with SET NULL or SET DEFAULT
 // then changes that row. All replicas would have the damage, so none could mend it. Rule: such a statement is undone.
 import type { Connection } from "./connection.js";
+import { localErrorOf } from "./driver.js";
 import { findingsIn } from "./integrity.js";
 import { statementsIn } from "./sql-statements.js";
 
@@ -33,7 +34,8 @@ export class ReplacedParents {
   readonly #connection: Connection;
   /** `replaces`: one of the table's constraints does so unasked. */
   #tables: { readonly name: string; readonly replaces: boolean }[] = [];
-  #triggers: string[] = [];
+  /** In upper case. */
+  #triggers: { readonly table: string; readonly text: string }[] = [];
 
   constructor(connection: Connection) {
     this.#connection = connection;
@@ -49,14 +51,14 @@ export class ReplacedParents {
     );
     if (this.#tables.length === 0) return;
     this.#triggers = connection
-      .rows<Definition>("SELECT sql FROM sqlite_schema WHERE type = 'trigger'")
-      .map(({ sql }) => wordsOf(sql));
+      .rows<Definition>("SELECT tbl_name AS name, sql FROM sqlite_schema WHERE type = 'trigger'")
+      .map(({ name, sql }) => ({ table: name.toUpperCase(), text: wordsOf(sql) }));
   }
 
   /** The tables that `sql`, which writes, might damage. With nearly every schema, there are none. */
   endangeredBy(sql: string): string[] {
-    if (this.#tables.length === 0) return [];
-    const texts = /update/i.test(sql) ? [wordsOf(sql), ...this.#triggers] : this.#triggers;
+    if (this.#tables.length === 0 || (this.#triggers.length === 0 && !/update/i.test(sql))) return [];
+    const texts = this.#withTriggers(wordsOf(sql));
     return this.#tables
       .filter(({ name, replaces }) => {
         const verb = replaces ? " UPDATE " : " UPDATE OR REPLACE ";
@@ -65,11 +67,24 @@ export class ReplacedParents {
       .map(({ name }) => name);
   }
 
-  /** Reads all rows of the `tables`, and returns the first table that disagrees with one of its indexes. */
-  damagedAmong(tables: readonly string[]): string | undefined {
-    return tables.find((table) =>
-      findingsIn(this.#connection, table).some((finding) => finding.includes(" index ")),
-    );
+  /** The statement, the triggers of the tables that it names, and so on. */
+  #withTriggers(statement: string): string[] {
+    const texts = new Set([statement]);
+    // The set grows meanwhile.
+    for (const known of texts)
+      for (const { table, text } of this.#triggers) if (known.includes(table)) texts.add(text);
+    return [...texts];
+  }
+
+  /** Whether the table disagrees with one of its indexes. Reads all its rows. */
+  isDamaged(table: string): boolean {
+    try {
+      return findingsIn(this.#connection, table).some((finding) => finding.includes(" index "));
+    } catch (error) {
+      // A generated column that fails for some row ends the check, and proves no damage.
+      if (localErrorOf(error) === null) return false;
+      throw error;
+    }
   }
 }
 

@@ -354,6 +354,7 @@ export class SqlState implements SqlRunner {
   migrate(sql: string): void {
     const { connection } = this.file;
     const examined = examine(sql);
+    const checkIndexes = this.#rules >= SINCE.guardedIndexes ? this.file.indexCheckFor(sql) : null;
     this.file.own(() => this.file.rows.unwatch());
     // The migration before it may have run in the same release, or before a restart.
     if (this.#rules >= SINCE.steadySqlite) this.file.last.forget();
@@ -373,7 +374,7 @@ export class SqlState implements SqlRunner {
       throw new Error(`${left} is temporary, so a restart would lose it: drop it in the same migration`);
     this.file.own(() => this.#learnSchema());
     this.file.time.checkStored();
-    if (this.#rules >= SINCE.guardedIndexes) this.file.checkIndexesAfter(sql);
+    checkIndexes?.();
   }
 
   /** Runs a query. */

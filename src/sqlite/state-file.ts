@@ -141,26 +141,41 @@ export class StateFile {
 
   /** `write` runs `sql`. If that has corrupted an index, it is undone, and this throws `ReplacedParent`. */
   guardingIndexes<T>(sql: string, write: () => T): T {
-    const tables = this.#parents.endangeredBy(sql);
-    if (tables.length === 0) return write();
+    if (this.#parents.endangeredBy(sql).length === 0) return write();
+    const check = this.indexCheckFor(sql);
     const { sum } = this.rows.state;
     this.run("SAVEPOINT _synod_guard");
     try {
-      const result = write();
-      const damaged = this.own(() => this.#parents.damagedAmong(tables));
-      if (damaged === undefined) return result;
-      this.run("ROLLBACK TO _synod_guard");
-      this.rows.state.sum = sum;
-      throw new ReplacedParent(damaged);
+      try {
+        return write();
+      } finally {
+        // A script that fails keeps the changes of its earlier statements.
+        check();
+      }
+    } catch (error) {
+      if (error instanceof ReplacedParent) {
+        this.run("ROLLBACK TO _synod_guard");
+        this.rows.state.sum = sum;
+      }
+      throw error;
     } finally {
       this.run("RELEASE _synod_guard");
     }
   }
 
-  /** The same check for a migration, whose tables are known only once it has run. The caller undoes it. */
-  checkIndexesAfter(sql: string): void {
-    const damaged = this.own(() => this.#parents.damagedAmong(this.#parents.endangeredBy(sql)));
-    if (damaged !== undefined) throw new ReplacedParent(damaged);
+  /**
+   * Call this before `sql` runs, and its result afterwards, which throws `ReplacedParent` if there is new damage.
+   * Earlier damage may be this replica's alone, so it must not refuse what the others apply.
+   */
+  indexCheckFor(sql: string): () => void {
+    const parents = this.#parents;
+    const damaged = (): string[] =>
+      this.own(() => parents.endangeredBy(sql).filter((table) => parents.isDamaged(table)));
+    const before = damaged();
+    return () => {
+      const table = damaged().find((name) => !before.includes(name));
+      if (table !== undefined) throw new ReplacedParent(table);
+    };
   }
 
   /** A table, view or index that a restart would lose; undefined if there is none. */
