@@ -146,8 +146,13 @@ export class Browser {
   }
 
   async until(expression: string, timeoutMs = TIMEOUT_MS): Promise<void> {
+    // A click may lead to another page just while this one is asked. The next poll asks the new one.
+    const unlessLeft = (error: Error): false => {
+      if (!error.message.includes("target navigated")) throw error;
+      return false;
+    };
     await until(
-      async () => Boolean(await this.value(expression)),
+      () => this.value(expression).then(Boolean, unlessLeft),
       () => `in the page: ${expression}`,
       { timeoutMs, everyMs: POLL_MS },
     );
