@@ -107,6 +107,8 @@ class Raiser<C, R, Q, A> {
   readonly #control: MachineControl;
   /** The last difference between migrations that was reported. */
   #difference: string | null = null;
+  /** The last ballot in which this leader has made sure that it has all commands of earlier leaders. */
+  #caughtUpIn: number | null = null;
   #isRaising = false;
   #hasNewReport = false;
   /** What has failed without a manifest may succeed with one, so it is then tried at once. */
@@ -143,10 +145,27 @@ class Raiser<C, R, Q, A> {
     const commands = withManifest ? this.#commonCommands(members, recent, version) : undefined;
     if (commands === null) return;
     if (version === control.inForce() && (commands === undefined || this.#isRecorded(commands))) return;
-    const hasFailed = await failsUnlessBusy(replica, RAISING, () =>
-      replica.proposeEncoded(control.raise(version, replica.wallNow(), commands)),
-    );
+    const hasFailed = await failsUnlessBusy(replica, RAISING, () => {
+      try {
+        return replica.proposeEncoded(control.raise(version, replica.wallNow(), commands));
+      } catch (error) {
+        return this.#failUnlessBehind(error);
+      }
+    });
     this.#failed = hasFailed ? { at: replica.clock.now(), withManifest } : null;
+  }
+
+  /**
+   * A new leader may have tried a migration without the last commands, such as the one that corrects a row for it. The
+   * next report then makes it try again.
+   */
+  async #failUnlessBehind(error: unknown): Promise<void> {
+    const replica = this.#replica;
+    const { leadingBallot, revision } = replica;
+    if (this.#caughtUpIn === leadingBallot) throw error;
+    await replica.catchUp();
+    this.#caughtUpIn = leadingBallot;
+    if (replica.revision === revision) throw error;
   }
 
   /** The highest version that all members have, with the same migrations; otherwise the one in force. */
