@@ -40,12 +40,21 @@ export async function restartBesideFullDisk(ground: Ground): Promise<void> {
   for (let restarts = 0; restarts < RESTARTS && isFull(); restarts += 1) {
     await until("no member with room leads", () => roomy.includes(site.leaders[0]!));
     const leader = site.leaders[0]!;
+    const { id } = leader.member!.replica.options;
+    // A member beyond the cluster's size is removed if its restart takes longer than `replaceAfterMs`.
+    const isRemoved = (): boolean =>
+      settings.replaceAfterMs !== undefined &&
+      site.machines.length > settings.size &&
+      site.leaders.some(({ member }) =>
+        member!.replica.members().every((one) => one.id !== id || one.goal === "gone"),
+      );
     if (dice.chance(0.7)) leader.process!.askToStop("SIGTERM");
     else leader.stop(false);
     await until(`${leader.name} does not stop`, () => leader.process === null);
     await log.sleep(dice.below(dice.pick([100, 3000])));
     leader.start();
-    await until(`${leader.name} is not ready`, () => leader.process?.isReady === true);
+    await until(`${leader.name} is not ready`, () => leader.process?.isReady === true || isRemoved());
+    if (leader.process?.isReady !== true) break;
     const since = log.now;
     for (; !(await isWritten(dice.pick(roomy))); await log.sleep(LOOK_MS)) {
       demand(

@@ -10,9 +10,20 @@ const CALLS_BEFORE = 12;
 const MOST_CALLS = 100;
 /** Mean time between two calls. */
 const PACE_MS = 2;
+const CONNECTED_MS = 20_000;
+const LOOK_MS = 50;
+
+function isRelayed({ member }: Machine): boolean {
+  const status = member?.replica.status();
+  return status !== undefined && ![0, status.id, ...status.connected].includes(status.leader);
+}
 
 export async function checkOrderlyStop(ground: Ground, client: Client): Promise<void> {
-  const { log, dice, machines, leaders } = ground.site;
+  const { log, dice } = ground.site;
+  // After the faults, a member may still reach its leader only through the one that is about to stop.
+  for (const end = log.now + CONNECTED_MS; ground.site.machines.some(isRelayed); await log.sleep(LOOK_MS))
+    demand(log.now < end, () => "progress: a member has no connection to its leader");
+  const { machines, leaders } = ground.site;
   const stopping = dice.pick([...machines, ...leaders]);
   const role = leaders.includes(stopping) ? "leader" : "follower";
   const kinds: Record<string, (at: Machine) => Promise<unknown>> = {
