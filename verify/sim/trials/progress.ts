@@ -32,10 +32,21 @@ export async function demandProgress(core: HealedCore, healing: Healing): Promis
   const isCalm = isLeftAlone(healing);
   const isSound = isCalm && core.hosts.every(({ isDamaged }) => !isDamaged);
   const end = begun + PROGRESS_MS;
-  const soon = begun + (isSound ? SOUND_MS : PROGRESS_MS);
+  let soon = begun + (isSound ? SOUND_MS : PROGRESS_MS);
   core.forgetOthers();
   const meets = (isMet: () => boolean, what: () => string) => {
     return core.demand(soon, isMet, () => `${what()} after ${world.queue.now - begun} ms: ${core.levels}`);
+  };
+  const getsLevel = async (): Promise<boolean> => {
+    if (await core.until(soon + core.patienceMs, () => core.isLevel)) return true;
+    // The shorter limit is for the protocol. A new member may have learned the whole log, and still be executing it,
+    // because transactions pause for long here.
+    const learned = new Set(core.holders.map(({ replica }) => replica?.status().chosenUpTo));
+    if (learned.size === 1) soon = end;
+    return meets(
+      () => core.isLevel,
+      () => "not level",
+    );
   };
   const isDone =
     (await meets(
@@ -47,10 +58,7 @@ export async function demandProgress(core: HealedCore, healing: Healing): Promis
       () => core.areClientsIdle,
       () => "operations pending",
     )) &&
-    (await meets(
-      () => core.isLevel,
-      () => "not level",
-    )) &&
+    (await getsLevel()) &&
     (await covers(core, end, isCalm)) &&
     (await newOperations(core, soon, isCalm)) &&
     (await meets(
