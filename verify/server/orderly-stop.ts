@@ -20,7 +20,7 @@ function isRelayed({ member }: Machine): boolean {
 
 export async function checkOrderlyStop(ground: Ground, client: Client): Promise<void> {
   const { log, dice } = ground.site;
-  // After the faults, a member may still reach its leader only through the one that is about to stop.
+  // Wait for direct connections to the leader, or the stop might cut off a member that still depends on a relay.
   for (const end = log.now + CONNECTED_MS; ground.site.machines.some(isRelayed); await log.sleep(LOOK_MS))
     demand(log.now < end, () => "progress: a member has no connection to its leader");
   const { machines, leaders } = ground.site;

@@ -52,7 +52,7 @@ test("time and chance come from the host", () => {
   assert.notDeepEqual(first, other);
 });
 
-test("engine stale cache: another state with the same change counter is read anew", () => {
+test("engine stale cache: the cache is dropped when another state has the same change counter", () => {
   const one = connect(1);
   const other = connect(2);
   one.run("CREATE TABLE t AS SELECT 'lost' AS a");

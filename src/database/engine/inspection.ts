@@ -82,7 +82,7 @@ function errorsOfUsing(handle: Handle, name: string): SqlError[] {
 }
 
 function checkIntegrity(handle: Handle): void {
-  // A row that violates one is no damage: a client may have used this pragma too.
+  // A client can turn CHECK constraints off too, so a row that violates one does not mean that the file is damaged.
   handle.rows("PRAGMA ignore_check_constraints = ON");
   const verdict = String(handle.rows("PRAGMA integrity_check(1)")[0]![0]);
   if (verdict === "ok") return;

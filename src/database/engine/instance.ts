@@ -1,5 +1,5 @@
 // One instance of SQLite's binary, loaded without its makers' JavaScript, and access to its memory. All its system
-// calls fail. Rule: nobody keeps `bytes` or `view` across a call into it, because they become empty when it grows.
+// calls fail. Rule: never keep `bytes` or `view` across a call into SQLite, because growing the memory detaches them.
 import { outOfMemory } from "./codes.js";
 import { type CApi, type Pointer, type WasmMemory, type WasmModule, wasm } from "./wasm.js";
 

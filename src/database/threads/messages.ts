@@ -30,7 +30,7 @@ export interface Task {
   readonly timeoutMs: number;
 }
 
-/** Why the worker has kept the connection for the stream. `lost`: it had to close the one that it had kept. */
+/** What ties a stream to its connection in the worker. `lost` means that the worker had to close that connection. */
 export type Binding = "none" | "transaction" | "temporary" | "lost";
 
 export type Failure = Pick<SqlError, "code" | "message" | "rawCode">;

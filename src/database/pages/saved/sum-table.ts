@@ -36,7 +36,7 @@ export class SumTable {
     setU32(this.sheet(number), (block % SUMS_IN_SHEET) * SUM_BYTES, sum);
   }
 
-  /** As in a `Tally`, for the first `blocks` blocks. */
+  /** The combined checksum of the first `blocks` blocks; see `Tally.total`. */
   total(blocks: number): number {
     let total = 0;
     for (let block = 0; block < blocks; block += 1) total = (total + termOf(block, this.get(block))) >>> 0;

@@ -22,7 +22,7 @@ export interface Staged extends Tally {
 export interface Summary {
   readonly id: StateId;
   readonly size: number;
-  /** As in a `Tally`, for the blocks of the file. */
+  /** The combined checksum of the file's blocks; see `Tally.total`. */
   readonly total: number;
   readonly staged: Staged | null;
 }

@@ -21,7 +21,7 @@ interface Pin {
 }
 
 export class Pins {
-  /** By version. Only the newest state is ever pinned anew, so they are in ascending order. */
+  /** Keyed by version, in ascending order, because a new pin is always for the newest state. */
   readonly #pins = new Map<number, Pin>();
   readonly #file: ScratchFile;
   readonly #pool: BlockPool;

@@ -24,7 +24,7 @@ export type WholeTransaction = (mostBytes: number) => Promise<Outcomes | SqlErro
 /** The connection behind one stream. Its methods may throw an `SqlError`. `mostBytes` limits the rows. */
 export interface StreamSession {
   readonly isAutocommit: boolean;
-  /** All that the session consists of, for a baton. Null if there is more to it, such as a transaction. */
+  /** The session's state, encoded for a baton. Null if a baton cannot carry all of it, as during a transaction. */
   readonly idleState: string | null;
   /** How much longer than usual its client may now be silent, before the stream is closed. */
   readonly extraSilenceMs?: number;
