@@ -83,10 +83,10 @@ npm run bench -- replace [options]
   --seconds N     length of the measurement before it; default 10
 
 npm run bench -- sqlite [options]
-  synod/sqlite beside SQLite alone: named commands, and createDatabase through @libsql/client; needs node:sqlite
+  named commands beside SQLite alone, and both forms of the database through @libsql/client; needs node:sqlite
   --part PART     only commands or database
   --seconds N     length of each measurement; default 3
-  --megabytes N   instead, what a backup and catching up cost the commands of so large a database
+  --megabytes N   instead, heavy statements, a backup and catching up, on so large a database
 
 npm run bench -- objects [options]
   synod/objects beside a jsonMachine and dragonboat, and with many objects; needs node:sqlite and Go

@@ -1,27 +1,18 @@
-// A process of the benchmark of `createDatabase`, which makes its own load through `@libsql/client`. It has a replica,
-// or with the argument `alone`, the baseline.
-import { createRequire } from "node:module";
+// A process of the benchmark of the database, which makes its own load through `@libsql/client`. Its last argument
+// names the function that makes its replica, or is `alone` for the baseline.
+import { openDatabase } from "../../src/database/index.js";
 import { createDatabase } from "../../src/sqlite/index.js";
 import { answerParent, ownPlace } from "../../test/support/member-processes.js";
+import { clientOn, type Executor } from "./libsql-client.js";
 import { plainFetch } from "./plain-fetch.js";
 import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
 
-interface Executor {
-  execute(statement: string | { sql: string; args: unknown[] }): Promise<{ rows: Record<string, number>[] }>;
-}
-
-interface Client extends Executor {
-  transaction(mode: "write"): Promise<Executor & { commit(): Promise<void> }>;
-}
-
 const [packages, form] = process.argv.slice(5);
 const place = ownPlace();
-const database = form === "alone" ? null : createDatabase(place);
+const database = form === "alone" ? null : (form === "openDatabase" ? openDatabase : createDatabase)(place);
 void database?.crashed.then((error) => Promise.reject(error));
 await database?.ready();
-const { createClient } = createRequire(`${packages}/`)("@libsql/client/http");
-const fetch = database?.fetch ?? plainFetch(`${place.dataDir}.db`);
-const client: Client = createClient({ url: "http://synod", fetch, concurrency: 1000 });
+const client = clientOn(packages!, database?.fetch ?? plainFetch(`${place.dataDir}.db`));
 
 const insert = (into: Executor) => into.execute({ sql: INSERT, args: [ITEM, Date.now()] });
 const read = (from: Executor, rows: number) => from.execute({ sql: READ, args: [anyOf(rows)] });

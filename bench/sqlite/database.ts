@@ -1,4 +1,4 @@
-// `createDatabase` on three replicas through `@libsql/client`, beside the same client on one plain SQLite file.
+// Both forms of the database on three replicas through `@libsql/client`, beside that client on one plain SQLite file.
 import { ormPackages } from "../../test/orms/packages.js";
 import { freePorts } from "../../test/support/free-port.js";
 import { IDS, MemberProcesses } from "../../test/support/member-processes.js";
@@ -12,59 +12,91 @@ const READERS = 10;
 
 const shown = (number: number): string => Math.round(number).toLocaleString("en");
 
+type Processes = MemberProcesses<Requests>;
+
+interface Row {
+  readonly name: string;
+  readonly kind: Parameters<Requests["load"]>[0];
+  /** At the leader, and at the followers. */
+  readonly inFlight: readonly number[];
+}
+
+const ROWS: readonly Row[] = [
+  { name: "inserts at the leader, 100 in flight", kind: "insert", inFlight: [100] },
+  { name: "the same at a follower", kind: "insert", inFlight: [0, 100] },
+  { name: "inserts at the leader, one at a time", kind: "insert", inFlight: [1] },
+  { name: "linearizable point reads at the leader, 100 in flight", kind: "read", inFlight: [100] },
+  { name: "the same at a follower", kind: "read", inFlight: [0, 100] },
+  {
+    name: "transactions of three statements, 20 that compete from all replicas",
+    kind: "transaction",
+    inFlight: [7, 7, 6],
+  },
+];
+
 export async function benchDatabase(ms: number): Promise<void> {
-  const program = new URL("./database-member.js", import.meta.url);
-  const packages = await ormPackages();
-  const replicas = new MemberProcesses<Requests>(program, await freePorts(IDS), packages);
-  const alone = new MemberProcesses<Requests>(program, 0, packages, "alone");
   try {
-    await Promise.all([alone.start(1), ...IDS.map((id) => replicas.start(id))]);
-    await Promise.all([alone.ask(1, "create"), replicas.ask(1, "create")]);
-    const leads = await Promise.all(IDS.map((id) => replicas.ask(id, "isLeader")));
-    const leader = IDS[leads.indexOf(true)]!;
-    const follower = IDS[leads.indexOf(false)]!;
-    const rows = [
-      ["inserts at the leader, 100 in flight", "insert", { [leader]: 100 }],
-      ["the same at a follower", "insert", { [follower]: 100 }],
-      ["inserts at the leader, one at a time", "insert", { [leader]: 1 }],
-      ["point reads at the leader, 100 in flight", "read", { [leader]: 100 }],
-      ["the same at a follower", "read", { [follower]: 100 }],
-      [
-        "transactions of three statements, 20 that compete from all replicas",
-        "transaction",
-        { 1: 7, 2: 7, 3: 6 },
-      ],
-    ] as const;
-    console.log("\n| through @libsql/client | three replicas | one file | ratio |\n|---|---|---|---|");
-    for (const [name, kind, byReplica] of rows) {
-      const loads = Object.entries(byReplica);
-      const own: number[] = [];
-      const limits: number[] = [];
-      // The first run warms up the compilers.
-      for (let run = 0; run <= RUNS; run += 1) {
-        const rates = await Promise.all(
-          loads.map(([id, count]) => replicas.ask(Number(id), "load", kind, count, ms)),
-        );
-        const limit = await alone.ask(1, "load", kind, sumOf(loads.map(([, count]) => count)), ms / 2);
-        if (run > 0) own.push(sumOf(rates));
-        if (run > 0) limits.push(limit);
-      }
-      const ratio = median(own.map((rate, run) => rate / limits[run]!));
-      console.log(`| ${name} | ${shown(median(own))}/s | ${shown(median(limits))}/s | ${ratio.toFixed(2)} |`);
-    }
-    const times: number[] = [];
-    for (const statements of [1000, 10_000]) {
-      const runs: number[] = [];
-      for (let run = 0; run < RUNS; run += 1)
-        runs.push(await replicas.ask(leader, "longTransaction", statements, READERS));
-      times.push(median(runs));
-    }
-    const [short, long] = times as [number, number];
+    const pages = await start("openDatabase", IDS);
+    const logged = await start("createDatabase", IDS);
+    const alone = await start("alone", [1]);
     console.log(
-      `beside ${READERS} steady readers, a transaction of 1,000 inserts takes ${shown(short)} ms, and one of 10,000 takes ${shown(long)} ms: ${(long / short).toFixed(1)} times as long`,
+      "\n| work | `openDatabase` | `createDatabase` | ratio | one file | ratio |\n|---|---|---|---|---|---|",
     );
+    for (const row of ROWS) {
+      const runs: Record<"pages" | "logged" | "alone", number>[] = [];
+      for (let run = 0; run <= RUNS; run += 1)
+        runs.push({
+          pages: await rateOf(pages, row, ms),
+          logged: await rateOf(logged, row, ms),
+          alone: await alone.ask(1, "load", row.kind, sumOf(row.inFlight), ms / 2),
+        });
+      // The first run warms up the compilers.
+      runs.shift();
+      const peers = (["logged", "alone"] as const).flatMap((peer) => [
+        `${shown(median(runs.map((run) => run[peer])))}/s`,
+        median(runs.map((run) => run.pages / run[peer])).toFixed(2),
+      ]);
+      console.log(
+        `| ${row.name} | ${shown(median(runs.map((run) => run.pages)))}/s | ${peers.join(" | ")} |`,
+      );
+    }
+    await longTransactions(pages);
   } finally {
     await stopAll();
+  }
+}
+
+async function start(form: string, ids: readonly number[]): Promise<Processes> {
+  const program = new URL("./database-member.js", import.meta.url);
+  const processes: Processes = new MemberProcesses(program, await freePorts(IDS), await ormPackages(), form);
+  await Promise.all(ids.map((id) => processes.start(id)));
+  await processes.ask(1, "create");
+  return processes;
+}
+
+async function leaderFirst(replicas: Processes): Promise<number[]> {
+  const leads = await Promise.all(IDS.map((id) => replicas.ask(id, "isLeader")));
+  const leader = IDS[leads.indexOf(true)]!;
+  return [leader, ...IDS.filter((id) => id !== leader)];
+}
+
+async function rateOf(replicas: Processes, { kind, inFlight }: Row, ms: number): Promise<number> {
+  const ids = await leaderFirst(replicas);
+  const rates = inFlight.map((count, i) =>
+    count === 0 ? 0 : replicas.ask(ids[i]!, "load", kind, count, ms),
+  );
+  return sumOf(await Promise.all(rates));
+}
+
+async function longTransactions(replicas: Processes): Promise<void> {
+  const [leader] = await leaderFirst(replicas);
+  for (const statements of [1000, 10_000]) {
+    const runs: number[] = [];
+    for (let run = 0; run < RUNS; run += 1)
+      runs.push(await replicas.ask(leader!, "longTransaction", statements, READERS));
+    console.log(
+      `beside ${READERS} steady readers, a transaction of ${shown(statements)} inserts takes ${shown(median(runs))} ms`,
+    );
   }
 }
 

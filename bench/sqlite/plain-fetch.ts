@@ -1,4 +1,4 @@
-// The baseline of `createDatabase`: as little of Hrana as the benchmark needs, on one SQLite file that syncs each
+// The baseline of the database: as little of Hrana as the benchmark needs, on one SQLite file that syncs each
 // commit. Transactions queue for its one connection.
 import type { DriverStatement } from "../../src/sqlite/driver.js";
 import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";

@@ -1,5 +1,5 @@
-// `npm run bench -- sqlite`: named commands and `createDatabase` on three replicas beside SQLite alone, or, with
-// `--megabytes`, what a backup and a replica that catches up cost the commands of a large database.
+// `npm run bench -- sqlite`: the database and named commands on three replicas beside SQLite alone, or, with
+// `--megabytes`, what heavy work on a large database costs its other calls.
 
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -12,6 +12,7 @@ import { stopAll } from "../../test/support/process.js";
 import { wholeNumber } from "../arguments.js";
 import { median } from "../median.js";
 import { benchDatabase } from "./database.js";
+import { benchLargeDatabase } from "./large.js";
 import type { Measured, Requests } from "./member.js";
 import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
 
@@ -44,7 +45,7 @@ export async function benchSqlite(args: string[]): Promise<number> {
     return 2;
   }
   if (part !== "database") await benchCommands(ms, megabytes);
-  if (part !== "commands" && megabytes === null) await benchDatabase(ms);
+  if (part !== "commands") await (megabytes === null ? benchDatabase(ms) : benchLargeDatabase(megabytes));
   return 0;
 }
 
