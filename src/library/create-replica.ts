@@ -121,7 +121,7 @@ export interface ReplicaOptions<Machine> {
    * the same file and an empty `dataDir` to every replica. Has no effect on a directory that was restored from the same
    * file. A directory that was started without it counts as empty, as long as no cluster has formed with it.
    *
-   * With `createDatabase` and `sqliteMachine` it can also be an SQLite file, which is not changed. For `sqliteMachine`,
+   * With a database and with `sqliteMachine` it can also be an SQLite file, which is not changed. For `sqliteMachine`,
    * `migrations` says how many of the program's it has already, unless Drizzle, Prisma or Synod has noted that in it.
    *
    * The path can be `s3://bucket/key`, or `s3://bucket/prefix/` for the newest backup there; a prefix has no effect on

@@ -4,11 +4,11 @@ import { type Declaration, ENTRY_POINTS, surfaceOf } from "./declarations.js";
 const GUIDES: Readonly<Record<string, string>> = {
   synod: "[Your own state machine](../embedding.md)",
   "synod/client": "[The client](../client.md)",
-  "synod/database": "[SQLite, replicated by its pages](../database.md)",
+  "synod/database": "[Replicated SQLite](../sqlite.md)",
   "synod/drizzle": "[Drizzle](../drizzle.md)",
   "synod/paxos": "[Learning Paxos](../learning.md)",
   "synod/objects": "[Replicated objects](../objects.md)",
-  "synod/sqlite": "[Replicated SQLite](../sqlite.md)",
+  "synod/sqlite": "[SQLite with named commands](../sqlite-commands.md)",
   "synod/testing": "[Testing a state machine](../testing.md)",
 };
 
@@ -45,7 +45,10 @@ export function apiReference({ name, types }: (typeof ENTRY_POINTS)[number]): st
     const related = all.filter((other) => other !== key && words.has(other));
     return [
       `### ${key}`,
-      ...declarations.flatMap((one) => [one.comment, `\`\`\`ts\n${codeOf(one)}\n\`\`\``]),
+      ...declarations.flatMap((one) => [
+        one.comment.replace("@deprecated", "**Deprecated.**"),
+        `\`\`\`ts\n${codeOf(one)}\n\`\`\``,
+      ]),
       related.length === 0 ? "" : `See ${related.map(link).join(", ")}.`,
     ].filter((part) => part !== "");
   };

@@ -53,7 +53,7 @@ describe("Going to production can be followed to the end", () => {
 
 test("the metrics, alarms and codes that it names are those of the code", () => {
   const sources = readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" })
-    .filter((name) => /^(?:library|objects)\/.*(?<!\.test)\.ts$/.test(name))
+    .filter((name) => /^(?:library|objects|database)\/.*(?<!\.test)\.ts$/.test(name))
     .map((name) => readText(`src/${name}`))
     .join("\n")
     .replaceAll(/\$\{quorumName\(.*?\)\}/g, "majority");

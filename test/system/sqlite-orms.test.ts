@@ -154,3 +154,36 @@ test("docs/sqlite.md can be followed: from a file to three processes, through a 
   for (const email of ["ada@example.com", ...confirmed])
     await until(async () => (await post(1, "sign-in", email)) === 200);
 });
+
+test("the guide's single replica counts its visits", async (t) => {
+  const { project, run } = await projectOf(t);
+  project.write("visits.mjs", blocksOf(GUIDE, "js", "## One replica")[0]!);
+  for (const visit of [1, 2]) assert.equal(await run({}, process.execPath, "visits.mjs"), `visit ${visit}`);
+});
+
+test("three processes move from createDatabase as docs/create-database.md says", async (t) => {
+  const { project } = await projectOf(t);
+  const move = blocksOf("docs/create-database.md", "diff")[0]!;
+  const program = `
+    import { writeFile } from "node:fs/promises";
+    import { createClient } from "@libsql/client";
+    const id = Number(process.argv[2]);
+    const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
+    ${move.replace(/^\+.*\n|^./gm, "")}
+    await database.ready();
+    const client = createClient({ url: "http://synod", fetch: database.fetch });
+    if (process.argv[3] === "fill") {
+      await client.executeMultiple("CREATE TABLE notes (text); INSERT INTO notes VALUES ('kept')");
+      await writeFile("app.backup", (await database.snapshot()).pieces);
+      console.log("saved");
+    }
+    if (process.argv[3] === "write")
+      console.log((await client.execute("UPDATE notes SET text = text || '!' RETURNING text")).rows[0].text);`;
+  project.write("server.ts", program);
+  for (const id of IDS) project.launch(id, id === 1 ? "fill" : "wait");
+  await project.says("saved");
+  for (const id of IDS) await project.kill(id);
+  project.write("server.ts", withHunk(program, move));
+  for (const id of IDS) project.launch(id, "write");
+  await project.says("kept!!!");
+});
