@@ -6,6 +6,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { build } from "esbuild";
+import { Registry } from "prom-client";
 import { ROOT } from "../../test/support/checkout.js";
 import { freePort } from "../../test/support/free-port.js";
 import { start } from "../../test/support/process.js";
@@ -54,19 +55,55 @@ test("a write that is stuck in a function is ended, and the others of its group 
 });
 
 test("a migration without a time limit raises an alarm, and ends when its client has gone", async (t) => {
-  const { database, client, clientWith } = await opened(t, { statementTimeoutMs: 300 });
+  const metrics = new Registry();
+  const { database, client, clientWith } = await opened(t, { statementTimeoutMs: 300, metrics });
   database.on("fault", () => {});
   await database.exclusively(async () => {
     for (const sql of [ENDLESS, STUCK]) {
       const gone = new AbortController();
       const writing = clientWith(gone.signal).execute(`CREATE TABLE t AS ${sql}`);
       await until(() => database.status().alarms.some((alarm) => alarm.includes("exclusively()")));
+      assert.match(await metrics.metrics(), /^synod_alarms\S+ 1$/m);
       gone.abort();
       await assert.rejects(writing, { name: "AbortError" });
     }
     await client.execute("CREATE TABLE t (a)");
   });
   assert.deepEqual(database.status().alarms, []);
+});
+
+test("statements are measured, and slow ones are logged without their values", async (t) => {
+  const metrics = new Registry();
+  const logged: unknown[] = [];
+  const logger = { info() {}, error() {}, warn: ({ sql }: { sql?: string }) => void logged.push(sql) };
+  const { client } = await opened(t, { metrics, logger, slowStatementMs: 500, statementTimeoutMs: 1000 });
+  await client.execute("CREATE TABLE t1 (a)");
+  const sql = `SELECT 'it''s', x'ab', -1.5e-3, .5, 0xFF, ?1 AS "a\x1b 1" /* Ada */ -- Bob\n, (${ENDLESS}) AS b2`;
+  for (const query of [{ sql, args: ["secret"] }, STUCK])
+    await assert.rejects(client.execute(query), { code: "SQLITE_INTERRUPT" });
+  assert.deepEqual(logged.filter(Boolean).slice(-2), [
+    `SELECT ?, x?, -?, ?, ?, ?1 AS "a 1" , (${ENDLESS.replaceAll("1", "?")}) AS b2`,
+    "SELECT instr(printf(?, ?, ?), printf(?, ?, ?))",
+  ]);
+  const text = await metrics.metrics();
+  for (const line of [
+    /^synod_sql_statements_total\S+ 3$/m,
+    /^synod_sql_statement_seconds_count\S+ 3$/m,
+    /^synod_sql_errors_total\S+code="SQLITE_INTERRUPT"} 2$/m,
+    /^synod_sql_lock_wait_seconds_count\S+ 1$/m,
+    /^synod_sql_file_bytes\S+ 8192$/m,
+  ])
+    assert.match(text, line);
+});
+
+test("a witness refuses statements with an error that invites no retry", async (t) => {
+  const members: Record<number, string> = {};
+  for (const id of [1, 2, 3]) members[id] = `127.0.0.1:${await freePort()}`;
+  const metrics = new Registry();
+  const [witness] = await Promise.all([3, 2, 1].map((id) => opened(t, { id, members, witness: 3, metrics })));
+  for (const sql of ["SELECT 1", "CREATE TABLE t (a)", "BEGIN"])
+    await assert.rejects(witness!.client.begin(sql), { code: "SQLITE_AUTH", message: /is a witness/ });
+  assert.equal((await metrics.metrics()).match(/^synod_sql_file_bytes/gm)!.length, 2);
 });
 
 test("a statement that outlasts exclusive work gets its time limit back", async (t) => {

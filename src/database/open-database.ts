@@ -15,6 +15,7 @@ import type { DatabaseFetch } from "../sqlite/database/hrana/fetch-type.js";
 import { type DatabaseListener, type ListenOptions, wholeNumber } from "../sqlite/database/listen-options.js";
 import { Listeners } from "./listeners.js";
 import { isLone, LONE_OPTIONS, platformCheckingMembers, refuseMember } from "./lone-replica.js";
+import { addSqlMetrics } from "./metrics.js";
 import { type Opened, openOnce } from "./open-databases.js";
 import type { Entry } from "./pages/changes/entry.js";
 import { pagesFolder } from "./pages/files/node-disk.js";
@@ -38,6 +39,8 @@ export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" |
   readonly idleTransactionMs?: number | undefined;
   /** Milliseconds after which a statement fails with `SQLITE_INTERRUPT`, except in `exclusively`. Default: 30,000. */
   readonly statementTimeoutMs?: number | undefined;
+  /** A statement that runs for so many milliseconds is reported to `logger`, without its values. Default: 1,000. */
+  readonly slowStatementMs?: number | undefined;
 }
 
 /** What the work of `exclusively` is called with. */
@@ -92,6 +95,7 @@ const OPTIONS = [
   "busyTimeoutMs",
   "idleTransactionMs",
   "statementTimeoutMs",
+  "slowStatementMs",
 ];
 
 /**
@@ -101,7 +105,13 @@ const OPTIONS = [
  */
 export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
   checkKnown("openDatabase", options, OPTIONS);
-  const { busyTimeoutMs = 15_000, idleTransactionMs = 5000, statementTimeoutMs = 30_000, ...rest } = options;
+  const {
+    busyTimeoutMs = 15_000,
+    idleTransactionMs = 5000,
+    statementTimeoutMs = 30_000,
+    slowStatementMs = 1000,
+    ...rest
+  } = options;
   if (typeof rest.dataDir !== "string" || rest.dataDir === "")
     throw new TypeError(
       `dataDir must be the path of a directory for this replica, not ${shown(rest.dataDir)}`,
@@ -110,20 +120,26 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     busyTimeoutMs: wholeNumber("busyTimeoutMs", busyTimeoutMs, MAX_TIMER_MS),
     idleTransactionMs: wholeNumber("idleTransactionMs", idleTransactionMs, MAX_TIMER_MS),
     statementTimeoutMs: wholeNumber("statementTimeoutMs", statementTimeoutMs, MAX_TIMER_MS),
+    slowStatementMs: wholeNumber("slowStatementMs", slowStatementMs, MAX_TIMER_MS),
   };
   return openOnce(rest, () => start(rest, timeouts));
 }
 
 function start(
   options: Omit<DatabaseOptions, keyof SessionTimeouts>,
-  timeouts: SessionTimeouts,
+  timeouts: SessionTimeouts & { readonly slowStatementMs: number },
 ): Opened<ReplicatedDatabase> {
   const isAlone = isLone(options);
   const closing = new AbortController();
   const machine = nodePageMachine(nodeInspector(closing.signal));
   const started = startReplica(
     checkReplica<Entry, boolean, never, never>(
-      { waitsForLock: true, checksReplay: true, platform: platformCheckingMembers(options) },
+      {
+        waitsForLock: true,
+        checksReplay: true,
+        moreAlarms: (): Set<string> => sessions.context.alarms,
+        platform: platformCheckingMembers(options),
+      },
       { ...options, ...(isAlone && LONE_OPTIONS), machine },
     ),
   );
@@ -135,6 +151,13 @@ function start(
     nodeThreads(pages, pagesFolder(resolve(options.dataDir))),
     timeouts,
   );
+  const { logger, metrics } = options;
+  if (metrics) addSqlMetrics(metrics, sessions.context);
+  if (logger)
+    sessions.context.observations.slowLog = {
+      thresholdMs: timeouts.slowStatementMs,
+      write: (statement) => logger.warn({ replica: replica.options.id, ...statement }, "slow statement"),
+    };
   const listeners = new Listeners(sessions.backend("port"));
   const embedded = embed(replica, started);
   const status: typeof embedded.status = () => {

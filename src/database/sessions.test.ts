@@ -110,7 +110,7 @@ test("engine described pragma: a pragma that is only compiled reaches no later s
 test("a pragma after unusual white space reaches no other stream", () =>
   onCluster(async ({ client }) => {
     await client.batch([" \vPRAGMA ignore_check_constraints = ON", "CREATE TABLE t (a CHECK (a > 0))"]);
-    await assert.rejects(client.execute("INSERT INTO t VALUES (0)"), { code: "SQLITE_CONSTRAINT" });
+    await assert.rejects(client.execute("INSERT INTO t VALUES (0)"), { code: "SQLITE_CONSTRAINT_CHECK" });
   }));
 
 test("a batch that only prepares the next call is refused", () =>
@@ -120,9 +120,15 @@ test("a batch that only prepares the next call is refused", () =>
       [pragma, "PRAGMA cache_size = 9"],
       ["SELECT 1", pragma],
       ["CREATE TEMP TABLE x (a)"],
+      [TABLE, pragma],
+      [TABLE, "CREATE TEMP TABLE x (a)"],
     ])
       await assert.rejects(client.batch(batch), REFUSED);
-    for (const batch of [[pragma, "SELECT 1"], [TABLE, pragma], ["PRAGMA query_only = OFF"]])
+    for (const batch of [
+      [pragma, "SELECT 1"],
+      [TABLE, pragma, "PRAGMA recursive_triggers(0)"],
+      ["PRAGMA query_only = OFF"],
+    ])
       assert.ok(!(await client.batch(batch)).some((outcome) => outcome instanceof Failure));
   }));
 
@@ -182,7 +188,7 @@ test("engine failed commit: a statement that fails may still commit", () =>
   onCluster(async ({ client }, other) => {
     await client.execute(TABLE);
     await assert.rejects(client.execute("INSERT OR FAIL INTO t VALUES (1), (1)"), {
-      code: "SQLITE_CONSTRAINT",
+      code: "SQLITE_CONSTRAINT_UNIQUE",
     });
     assert.deepEqual(await other.client.rows("SELECT * FROM t"), [[1n]]);
   }));
@@ -218,7 +224,7 @@ test("a script is cut as SQLite cuts it, and keeps what it has committed before 
           INSERT INTO \`a;\` VALUES (NULL); END;
         PRAGMA writable_schema=ON; CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq);
         BEGIN; ${inserts} COMMIT; INSERT INTO t VALUES (1); INSERT INTO t VALUES (1); DROP TABLE t`;
-    await assert.rejects(client.script(script), { code: "SQLITE_CONSTRAINT" });
+    await assert.rejects(client.script(script), { code: "SQLITE_CONSTRAINT_UNIQUE" });
     assert.deepEqual(await client.rows("SELECT count(*), seq FROM t, sqlite_sequence"), [[2501n, 2501n]]);
   }));
 
@@ -243,6 +249,17 @@ test("engine half a transaction: a write whose answer is too large, or whose tim
     for (const sql of [`INSERT INTO t ${ENDLESS}`, "INSERT INTO t VALUES (3)", "COMMIT"])
       await assert.rejects(stream.execute(sql), INTERRUPTED);
     assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, []);
+  }));
+
+test("REGEXP and uuid() work in a schema, and no match runs on the main thread", () =>
+  onCluster(async ({ client, threads }, other) => {
+    await other.client.script(`CREATE TABLE t (id UNIQUE DEFAULT (uuid()), a, b AS (a REGEXP '^x\\d+$'));
+      INSERT INTO t (a) VALUES ('x12'), ('y'), (NULL)`);
+    assert.deepEqual(await client.rows("SELECT b FROM t"), [[1n], [0n], [null]]);
+    assert.equal(threads.count, 1);
+    for (const [id] of await client.rows("SELECT id FROM t"))
+      assert.match(String(id), /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/);
+    await assert.rejects(client.rows("SELECT 'a' REGEXP '('"), { code: "SQLITE_ERROR" });
   }));
 
 test("only slow reads, long values and costly functions leave the main thread", async () => {
@@ -375,6 +392,28 @@ test("connections with temporary tables and waiting writers are limited", () =>
     for (let i = 0; i < MOST_WAITING_WRITERS; i += 1)
       void sessions.writers.turn({ isGone: false }, Number.POSITIVE_INFINITY);
     await assert.rejects(client.execute(TABLE), /writers are waiting already/);
+  }));
+
+test("the limit on connections with temporary tables holds for calls that arrive together", () =>
+  onCluster(async ({ client }) => {
+    const calls = Array.from({ length: MOST_TEMPORARY_STREAMS + 5 }, () =>
+      client.begin("CREATE TEMP TABLE x (a)"),
+    );
+    const refusals = (await Promise.allSettled(calls)).filter(({ status }) => status === "rejected");
+    assert.equal(refusals.length, 5);
+  }));
+
+test("in exclusive work, a call that could not begin a transaction does not end that of another", () =>
+  onCluster(async ({ client, exclusively }) => {
+    await exclusively(async (shared) => {
+      const first = await shared.begin();
+      await first.execute(TABLE);
+      await assert.rejects(shared.batch(["SELECT 1"]), /within a transaction/);
+      const second = shared.stream();
+      for (const sql of ["BEGIN", "ROLLBACK", "COMMIT"]) await assert.rejects(second.execute(sql), Failure);
+      await first.execute("COMMIT");
+    });
+    assert.deepEqual(await client.rows("SELECT * FROM t"), []);
   }));
 
 test("engine open rebuild: the calls of exclusive work share a connection, and other writers wait while foreign keys are off", () =>

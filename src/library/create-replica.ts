@@ -235,6 +235,8 @@ interface OwnProgramOptions {
   readonly checksReplay?: boolean;
   /** Waits a while for a predecessor to free the data directory. A server would be refused for its ports anyway. */
   readonly waitsForLock?: boolean;
+  /** Those of the product that uses the replica, for its metrics. */
+  readonly moreAlarms?: () => Iterable<string>;
 }
 
 /** What the server sets. */
@@ -325,7 +327,15 @@ export function startReplica<Command, Result, Query, Answer>(
   checked: CheckedReplica<Command, Result, Query, Answer>,
 ): StartedReplica<Command, Result, Query, Answer> {
   const { id, cluster, dataDir, backupPlan, logger, metrics } = checked;
-  const { platform = NODE_PLATFORM, several, waitsForLock, byName, backing, ...ofEngine } = checked.own;
+  const {
+    platform = NODE_PLATFORM,
+    several,
+    waitsForLock,
+    byName,
+    backing,
+    moreAlarms,
+    ...ofEngine
+  } = checked.own;
   const { clock, randomHex } = platform;
   const counters = networkCounters();
   const tls = checked.secrets === null ? checked.tls : tlsFromSecrets(checked.secrets);
@@ -373,7 +383,10 @@ export function startReplica<Command, Result, Query, Answer>(
       ? undefined
       : embeddedBackups(replica, backupPlan, () => ({ dataDir, ledger: backupLedger }), backing?.snapshot);
   if (metrics) {
-    const status = () => statusWith(replica.status(), backups);
+    const status = (): ReplicaStatus => {
+      const found = statusWith(replica.status(), backups);
+      return { ...found, alarms: [...found.alarms, ...(moreAlarms?.() ?? [])] };
+    };
     fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
   }
   replica.start();

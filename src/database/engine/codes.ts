@@ -31,12 +31,23 @@ export const Code = {
 } as const;
 
 const NAMES = new Map<number, string>(Object.entries(Code).map(([name, code]) => [code, `SQLITE_${name}`]));
+/** In the order of their extended codes. */
+const CONSTRAINTS =
+  "CHECK COMMITHOOK FOREIGNKEY FUNCTION NOTNULL PRIMARYKEY TRIGGER UNIQUE VTAB ROWID PINNED DATATYPE".split(
+    " ",
+  );
 /** SQLite repeats names and values in its messages, however long they are. */
 const LONGEST_MESSAGE = 2000;
 
 /** `code` may be an extended one. */
 export function sqliteError(code: number, message: string): SqlError {
   return new SqlError(NAMES.get(code % 256) ?? "SQLITE_ERROR", message.slice(0, LONGEST_MESSAGE), code);
+}
+
+/** Undefined unless the code says which kind of constraint has failed. */
+export function extendedNameOf(code: number): string | undefined {
+  const kind = code % 256 === Code.CONSTRAINT ? CONSTRAINTS[(code >> 8) - 1] : undefined;
+  return kind && `SQLITE_CONSTRAINT_${kind}`;
 }
 
 export function outOfMemory(): SqlError {

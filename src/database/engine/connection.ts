@@ -15,7 +15,7 @@ import { checkDrop } from "./dropped-table.js";
 import type { Access, Counter, Engine } from "./engine.js";
 import { errorOfFile, Handle } from "./handle.js";
 import type { Prepared } from "./prepared.js";
-import { headOf, withBackticks } from "./sql-text.js";
+import { headOf, meansOn, withBackticks } from "./sql-text.js";
 import { STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
 import { Draft, type View } from "./views.js";
 
@@ -195,7 +195,7 @@ export class Connection {
     // It has acted already, even if the rest of the text has an error.
     if (argument !== null && STREAM_PRAGMAS.has(name)) {
       if (name === "foreign_keys" && conditions.mode === "prisma")
-        this.handle.turn("foreignKeys", /^(?:on|yes|true|0*[1-9]\d*)$/i.test(argument));
+        this.handle.turn("foreignKeys", meansOn(argument));
       this.values.readPragma(name);
     }
     return { prepared: orThrow(prepared), facts };

@@ -2,6 +2,7 @@
 // may have unwound SQLite's stack.
 import { Code } from "./codes.js";
 import { Instance } from "./instance.js";
+import { LibsqlFunctions } from "./libsql-functions.js";
 import { type EngineHost, Vfs } from "./vfs.js";
 import type { Pointer, WasmModule } from "./wasm.js";
 
@@ -33,18 +34,25 @@ export class Engine {
   /** By connection. */
   readonly hooks = new Map<Pointer, Hooks>();
   /** All connections share them, because function pointers are never freed. */
-  readonly callbacks: Readonly<Record<keyof Hooks, Pointer>>;
+  readonly callbacks: Readonly<Record<keyof Hooks | keyof LibsqlFunctions, Pointer>>;
   /** Room for two results of a call. */
   readonly out: Pointer;
   readonly #names = new Map<string, Pointer>();
 
-  constructor(module: WasmModule, host: EngineHost) {
+  constructor(module: WasmModule, host: EngineHost, isInPlace = false) {
     const instance = new Instance(module);
     instance.api.sqlite3_initialize();
     this.instance = instance;
     this.vfs = new Vfs(instance, host);
     this.out = instance.allocate(8);
+    const functions = new LibsqlFunctions(instance, isInPlace);
     this.callbacks = {
+      regexp: this.vfs.guarded(
+        3,
+        (context: Pointer, _count, values: Pointer) => functions.regexp(context, values),
+        [],
+      ),
+      uuid: this.vfs.guarded(3, (context: Pointer) => functions.uuid(context), []),
       authorize: this.vfs.guarded(
         6,
         (db: Pointer, action: number, first: Pointer, second: Pointer, schema: Pointer, via: Pointer) =>

@@ -15,6 +15,7 @@ import type { CApi, Pointer } from "./wasm.js";
 const OPEN_FLAGS = 0x2000006;
 /** UTF8 and INNOCUOUS. */
 const FUNCTION_FLAGS = 0x200001;
+const DETERMINISTIC = 0x800;
 /** Of `sqlite3_db_config`. */
 const SWITCHES = { foreignKeys: [1002], defensive: [1010], doubleQuotes: [1013, 1014] } as const;
 const CACHE_KIB = 8192;
@@ -34,6 +35,8 @@ export class Handle {
     this.db = engine.instance.wordAt(engine.out);
     try {
       this.check(code);
+      this.#addFunction("regexp", 2, FUNCTION_FLAGS | DETERMINISTIC);
+      this.#addFunction("uuid", 0, FUNCTION_FLAGS);
       // This build's defaults are those for browsers. On a file with other pages, VACUUM would convert them.
       if (file.size === 0) this.rows("PRAGMA page_size = 4096");
       this.rows("PRAGMA temp_store = FILE");
@@ -42,6 +45,13 @@ export class Handle {
       if (error instanceof SqlError) this.close();
       throw error;
     }
+  }
+
+  #addFunction(name: "regexp" | "uuid", parameters: number, flags: number): void {
+    const { api, db, engine } = this;
+    this.check(
+      api.sqlite3_create_function(db, engine.name(name), parameters, flags, 0, engine.callbacks[name], 0, 0),
+    );
   }
 
   get isAutocommit(): boolean {

@@ -5,11 +5,9 @@ import type { Parameters } from "../../sqlite/database/statements/parameters.js"
 import { Code, outOfMemory } from "./codes.js";
 import type { Engine } from "./engine.js";
 import type { Instance } from "./instance.js";
-import type { CApi, Pointer } from "./wasm.js";
+import { type CApi, type Pointer, TRANSIENT } from "./wasm.js";
 
 const Type = { integer: 1, float: 2, text: 3, blob: 4, null: 5 } as const;
-/** SQLite makes its own copy of the value. */
-const TRANSIENT = -1;
 const STATUS_REPREPARE = 5;
 
 interface Owner {

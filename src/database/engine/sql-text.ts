@@ -11,6 +11,8 @@ const CLOSING: Readonly<Record<string, string>> = {
   "--": "\n",
   "/*": "*/",
 };
+const NUMBER = /(?<![\w$?\u0080-\uffff])\.?\d(?:[eE][+-]|[\w.])*/g;
+const LONGEST_SHOWN = 2000;
 const TRIGGER = /^(?:EXPLAIN (?:QUERY PLAN )?)?CREATE (?:TEMP |TEMPORARY )?TRIGGER /;
 
 /** The position after the quotes or the comment that `opening` begins at `at`. */
@@ -86,6 +88,11 @@ export function unquoted(token: string): string {
   return closing === undefined ? token : token.slice(1, -1).replaceAll(closing + closing, closing);
 }
 
+/** For the argument of a pragma. */
+export function meansOn(argument: string): boolean {
+  return /^(?:on|yes|true|0*[1-9]\d*)$/i.test(argument);
+}
+
 /** Replaces double quotes with backticks, whose content SQLite never takes for a text. */
 export function withBackticks(sql: string): string {
   let text = "";
@@ -96,4 +103,19 @@ export function withBackticks(sql: string): string {
     from = end;
   }
   return text + sql.slice(from);
+}
+
+/** The start of the statement on one line, without comments, and with `?` for each text, blob and number. */
+export function withoutLiterals(whole: string): string {
+  const sql = whole.slice(0, LONGEST_SHOWN);
+  let text = "";
+  let from = 0;
+  for (const { opening, start, end } of marksIn(sql)) {
+    text += sql.slice(from, start).replace(NUMBER, "?");
+    if (opening === "'") text += "?";
+    else text += opening === "--" || opening === "/*" ? " " : sql.slice(start, end);
+    from = end;
+  }
+  text += sql.slice(from).replace(NUMBER, "?");
+  return text.replace(/[\s\p{C}]+/gu, " ").trim() + (sql === whole ? "" : " ...");
 }

@@ -4,6 +4,9 @@ export type WasmModule = object;
 /** An address in the memory of an instance. */
 export type Pointer = number;
 
+/** Tells SQLite to make its own copy of a value. */
+export const TRANSIENT = -1;
+
 export interface WasmMemory {
   readonly buffer: ArrayBuffer;
   grow(pages: number): number;
@@ -42,10 +45,11 @@ type WithNumbers =
   | "progress_handler"
   | "randomness"
   | "reset"
-  | "result_error_code"
+  | `result_${"error" | "error_code" | "text"}`
   | "set_authorizer"
   | "step"
-  | "user_data";
+  | "user_data"
+  | "value_text";
 
 /** See https://sqlite.org/c3ref/funclist.html. */
 export interface CApi extends Record<`sqlite3_${WithNumbers}`, (...values: number[]) => number> {

@@ -3,11 +3,13 @@ import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
 import type { Timeouts } from "../../sqlite/database/sessions/sessions.js";
 import type { SomeReplica } from "../../sqlite/database/sessions/some-replica.js";
 import { type GateAccess, WriteGate } from "../../sqlite/database/sessions/write-gate.js";
+import { refused } from "../../sqlite/database/statements/sql-error.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
 import type { Pages } from "../pages/pages.js";
 import { InPlace } from "../threads/in-place.js";
 import type { ThreadPlatform } from "../threads/port.js";
 import { ThreadPool } from "../threads/thread-pool.js";
+import { Observations } from "./observations.js";
 
 export interface SessionTimeouts extends Timeouts {
   readonly statementTimeoutMs: number;
@@ -20,6 +22,9 @@ export class Context implements GateAccess {
   readonly gate: WriteGate;
   readonly threads: ThreadPool;
   readonly inPlace: InPlace;
+  readonly observations = new Observations();
+  /** The streams that are about to get their first temporary objects. */
+  readonly futureTenants = new Set<number>();
   readonly alarms = new Set<string>();
   /** Stands for the work that the program has given to `exclusively`, while that runs. */
   exclusiveWork: symbol | null = null;
@@ -40,7 +45,9 @@ export class Context implements GateAccess {
 
   get refusalOfWitness(): Error | null {
     const { replica } = this;
-    return replica.hasMachine && replica.machine instanceof WitnessMachine ? replica.machine.refusal : null;
+    return replica.hasMachine && replica.machine instanceof WitnessMachine
+      ? refused(replica.machine.refusal.message)
+      : null;
   }
 
   get position(): StateId {

@@ -5,7 +5,7 @@ import { transactionWouldEnd } from "../../sqlite/database/hrana/carry-over.js";
 import type { Description } from "../../sqlite/database/hrana/responses.js";
 import type { Outcome } from "../../sqlite/database/machine/results.js";
 import { refused, SqlError } from "../../sqlite/database/statements/sql-error.js";
-import { firstTokens, statementsOf, unquoted } from "../engine/sql-text.js";
+import { firstTokens, meansOn, statementsOf, unquoted } from "../engine/sql-text.js";
 import { encodeValues } from "../engine/stream-values.js";
 import { plainQuery } from "../threads/runner.js";
 import type { Session } from "./session.js";
@@ -58,11 +58,7 @@ export class OwnStream implements StreamSession {
   unfinished(): SqlError | null {
     if (!this.isAutocommit) return transactionWouldEnd();
     const [pragma] = this.#unusedPragmas;
-    if (pragma === undefined && !this.#hasUnusedTemporary) return null;
-    const what = pragma === undefined ? "a temporary table, view or trigger" : `PRAGMA ${pragma}`;
-    return refused(
-      `${what} would end with this call: send it with the statements that need it to executeMultiple(), or use the fetch that exclusively() gives, whose calls share a connection`,
-    );
+    return pragma === undefined && !this.#hasUnusedTemporary ? null : wouldEnd(pragma);
   }
 
   kindOf(sql: string): string {
@@ -88,15 +84,14 @@ export class OwnStream implements StreamSession {
     if (part.length > 0) yield this.#runPart(part, commits);
   }
 
-  whole(begin: string, queries: readonly Query[]): WholeTransaction | null {
+  whole(begin: string, queries: readonly Query[], isLast: boolean): WholeTransaction | null {
     if (queries.some(({ sql }) => isControl(kindOf(sql)))) return null;
     const mode = kindOf(begin) === "beginReadOnly" ? "readOnly" : "ordinary";
     return async (mostBytes) => {
-      const { commits } = this.session;
+      const refusal = isLast ? unusedAtEnd(queries) : null;
+      if (refusal !== null) return refusal;
       for (const query of queries) this.#noteUse(query);
-      const outcomes = await this.session.runWhole(queries, mode, mostBytes);
-      if (this.session.commits === commits) this.#noteUnusedAtEnd(queries);
-      return outcomes;
+      return this.session.runWhole(queries, mode, mostBytes);
     };
   }
 
@@ -140,18 +135,6 @@ export class OwnStream implements StreamSession {
     return outcomes;
   }
 
-  /** For a batch that has written nothing, and so can still be refused. */
-  #noteUnusedAtEnd(queries: readonly Query[]): void {
-    const last = queries.findLastIndex(({ sql }) => kindOf(sql) !== "pragma");
-    this.#hasUnusedTemporary = last >= 0 && kindOf(queries[last]!.sql) === "temporary";
-    for (const { sql } of queries.slice(last + 1)) {
-      const name = pragmaSetBy(sql);
-      // Within a transaction, SQLite ignores foreign_keys.
-      const isDecisive = name !== null && name !== "foreign_keys" && DECISIVE_PRAGMAS.includes(name);
-      if (isDecisive && name in this.session.values.pragmas) this.#unusedPragmas.push(name);
-    }
-  }
-
   /** An error at the end would hide that a transaction has been committed, so nothing in one counts as unused. */
   #noteUse({ sql }: Query, isAutocommit = false): void {
     const kind = kindOf(sql);
@@ -162,9 +145,25 @@ export class OwnStream implements StreamSession {
   }
 }
 
-/** Null for a pragma without a value. */
-function pragmaSetBy(sql: string): string | null {
-  const tokens = firstTokens(sql, 5);
-  const sign = tokens.findIndex((token) => token === "=" || token === "(");
-  return sign < 0 ? null : unquoted(tokens[sign - 1]!).toLowerCase();
+/** Without a pragma, it is about a temporary object. */
+function wouldEnd(pragma?: string): SqlError {
+  const what = pragma === undefined ? "a temporary table, view or trigger" : `PRAGMA ${pragma}`;
+  return refused(
+    `${what} would end with this call: send it with the statements that need it to executeMultiple(), or use the fetch that exclusively() gives, whose calls share a connection`,
+  );
+}
+
+/** The refusal for a transaction whose last statements only set something up. */
+function unusedAtEnd(queries: readonly Query[]): SqlError | null {
+  const last = queries.findLastIndex(({ sql }) => kindOf(sql) !== "pragma");
+  if (last >= 0 && kindOf(queries[last]!.sql) === "temporary") return wouldEnd();
+  const isOn = new Map<string, boolean>();
+  for (const { sql } of queries.slice(last + 1)) {
+    const tokens = firstTokens(sql, 6).map(unquoted);
+    const sign = tokens.findIndex((token) => token === "=" || token === "(");
+    if (sign > 0) isOn.set(tokens[sign - 1]!.toLowerCase(), meansOn(tokens[sign + 1] ?? ""));
+  }
+  // Within a transaction, SQLite ignores foreign_keys. The others are off by default.
+  const pragma = DECISIVE_PRAGMAS.find((name) => name !== "foreign_keys" && isOn.get(name));
+  return pragma === undefined ? null : wouldEnd(pragma);
 }

@@ -12,7 +12,7 @@ import type { Mode } from "../engine/connection.js";
 import type { StreamValues } from "../engine/stream-values.js";
 import { errorOf, type Form, type Task, type TaskResult } from "../threads/messages.js";
 import { plainQuery } from "../threads/runner.js";
-import type { Thread } from "../threads/thread.js";
+import { FatalTask, type Thread } from "../threads/thread.js";
 import { Attempt } from "./attempt.js";
 import type { Context } from "./context.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
@@ -89,19 +89,21 @@ export class Session {
 
   /** Runs the first statement, and as many of the next as can travel with it. Only the last outcome can be an error. */
   async runSome(queries: readonly Query[], mostBytes: number): Promise<Outcome[]> {
-    const result = await this.#step(() => this.#dispatch(queries, mostBytes));
+    const result = await this.#step(queries, () => this.#dispatch(queries, mostBytes));
     return result instanceof SqlError ? [result] : result === null ? [NO_RESULT] : outcomesOf(result);
   }
 
   /** Outside a transaction: runs the statements as one. An error instead of outcomes is about all of them. */
   async runWhole(queries: readonly Query[], mode: Mode, mostBytes: number): Promise<Outcome[] | SqlError> {
     assert(this.isAutocommit, "transactions are not nested");
-    const result = await this.#step(() => this.#runAlone(this.#taskOf(queries, "whole", mostBytes, mode)));
+    const result = await this.#step(queries, () =>
+      this.#runAlone(this.#taskOf(queries, "whole", mostBytes, mode)),
+    );
     return result instanceof SqlError ? result : outcomesOf(result);
   }
 
   async describe(sql: string): Promise<Description> {
-    const result = await this.#step(() => {
+    const result = await this.#step([], () => {
       const transaction = this.#transaction;
       if (transaction?.kind === "failed") throw transaction.error;
       const task = this.#taskOf([plainQuery(sql)], "describe", 0);
@@ -128,18 +130,31 @@ export class Session {
     this.#leaveTurn();
   }
 
-  async #step<T>(work: () => Promise<T>): Promise<T | SqlError> {
-    this.#context.replica.clock.cancel(this.#idleTimer);
+  async #step<T extends TaskResult | null>(
+    queries: readonly Query[],
+    work: () => Promise<T>,
+  ): Promise<T | SqlError> {
+    const { replica, observations } = this.#context;
+    const startedAt = replica.clock.now();
+    replica.clock.cancel(this.#idleTimer);
     this.#begunDuring = this.#context.exclusiveWork;
     try {
       if (this.isGone) throw clientHasGone();
       if (this.#transaction?.kind !== "failed") this.#checkHome();
-      return await work();
-    } catch (error) {
-      return sqlErrorOf(error);
+      const result = await work();
+      if (result !== null) observations.noteResult(queries, result);
+      return result;
+    } catch (thrown) {
+      const error = sqlErrorOf(thrown);
+      if (error instanceof FatalTask) observations.noteFatal(queries, replica.clock.now() - startedAt);
+      observations.noteError(error.code);
+      return error;
     } finally {
       if (this.#transaction?.kind === "writing") this.#watchIdleness();
-      else if (!this.#keepsTurn(this.values)) this.#leaveTurn();
+      else {
+        this.#context.futureTenants.delete(this.#stream);
+        if (!this.#keepsTurn(this.values)) this.#leaveTurn();
+      }
     }
   }
 
@@ -228,10 +243,14 @@ export class Session {
   /** Returns whether these statements create temporary objects, or throws if they must not. */
   #admitTemporary(kinds: readonly StatementKind[]): boolean {
     if (!kinds.includes("temporary")) return false;
-    if (this.#home !== null || this.#context.threads.tenants < MOST_TEMPORARY_STREAMS) return true;
-    throw busy(
-      `${MOST_TEMPORARY_STREAMS} connections have temporary tables already: close some, or drop their tables`,
-    );
+    const { threads, futureTenants } = this.#context;
+    if (this.#home !== null || futureTenants.has(this.#stream)) return true;
+    if (threads.tenants + futureTenants.size >= MOST_TEMPORARY_STREAMS)
+      throw busy(
+        `${MOST_TEMPORARY_STREAMS} connections have temporary tables already: close some, or drop their tables`,
+      );
+    futureTenants.add(this.#stream);
+    return true;
   }
 
   async #read(task: Task, createsTemporary = false): Promise<TaskResult> {
@@ -259,7 +278,10 @@ export class Session {
   async #takeTurn(): Promise<void> {
     if (this.#endTurn !== null) return this.#context.catchUp();
     this.#writers.checkRoom();
+    const { replica, observations } = this.#context;
+    const since = replica.clock.now();
     this.#endTurn = await this.#writers.turn(this);
+    observations.noteLockWait(replica.clock.now() - since);
   }
 
   #leaveTurn(): void {
@@ -330,6 +352,7 @@ export class Session {
     if (transaction?.kind !== "writing") return;
     const { defer_foreign_keys: _ended, ...pragmas } = this.values.pragmas;
     this.values = { ...this.values, pragmas };
+    this.#context.futureTenants.delete(this.#stream);
     transaction.attempt.thread.drop(this.#stream);
     transaction.attempt.end();
   }

@@ -1,7 +1,7 @@
 // The one connection of exclusive work. All its streams share a session, and their requests run one at a time.
 
 import type { Clock } from "../../base/clock.js";
-import type { Backend } from "../../sqlite/database/hrana/backend.js";
+import type { Backend, Query, WholeTransaction } from "../../sqlite/database/hrana/backend.js";
 import { errorIn } from "../../sqlite/database/hrana/responses.js";
 import {
   HranaService,
@@ -9,15 +9,21 @@ import {
   refusal,
   type ServiceLimits,
 } from "../../sqlite/database/hrana/service.js";
+import type { Outcome } from "../../sqlite/database/machine/results.js";
+import { refused } from "../../sqlite/database/statements/sql-error.js";
 import { plainQuery } from "../threads/runner.js";
 import { LONG_SILENCE_MS, OwnStream } from "./own-stream.js";
 import type { Session } from "./session.js";
 
 /** Closing it drops nothing. */
 class SharedStream extends OwnStream {
-  readonly #onRequest: (stream: SharedStream) => void;
+  /** Returns whether a transaction is open that this stream has not begun. */
+  readonly #onRequest: (stream: SharedStream) => boolean;
+  #isGuest = false;
+  /** Its client answers that with ROLLBACK, which is not meant for the other's transaction. */
+  #hasFailedToBegin = false;
 
-  constructor(session: Session, onRequest: (stream: SharedStream) => void) {
+  constructor(session: Session, onRequest: (stream: SharedStream) => boolean) {
     super(session);
     this.#onRequest = onRequest;
   }
@@ -27,7 +33,19 @@ class SharedStream extends OwnStream {
   }
 
   override beginPipeline(): void {
-    this.#onRequest(this);
+    this.#isGuest = this.#onRequest(this);
+  }
+
+  override async execute(query: Query, mostBytes: number): Promise<Outcome> {
+    this.#isGuest &&= !this.isAutocommit;
+    if (this.kindOf(query.sql) === "begin") this.#hasFailedToBegin = this.#isGuest;
+    else if (this.#isGuest && this.#hasFailedToBegin)
+      return refused("another call has begun the open transaction: in exclusively(), run one at a time");
+    return super.execute(query, mostBytes);
+  }
+
+  override whole(begin: string, queries: readonly Query[]): WholeTransaction | null {
+    return super.whole(begin, queries, false);
   }
 
   override unfinished(): null {
@@ -53,6 +71,7 @@ export class SharedConnection {
     const open = (): SharedStream =>
       new SharedStream(session, (stream) => {
         this.#stream = stream;
+        return !session.isAutocommit && this.#owner !== stream;
       });
     this.#session = session;
     this.#clock = backend.replica.clock;

@@ -76,6 +76,9 @@ export class Writers extends WriterQueue<Task, Done> {
       group.push(waiter);
     }
     this.queue.splice(0, group.length);
+    const { gate, observations } = this.#context;
+    const deadlineOfNow = gate.deadline();
+    for (const { deadline } of group) observations.noteLockWait(deadlineOfNow - deadline);
     return group;
   }
 

@@ -3,6 +3,7 @@ import type { Query } from "../../sqlite/database/hrana/backend.js";
 import type { Description } from "../../sqlite/database/hrana/responses.js";
 import { bytesOf, type Result } from "../../sqlite/database/machine/results.js";
 import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { extendedNameOf } from "../engine/codes.js";
 import type { Mode } from "../engine/connection.js";
 import type { StreamValues } from "../engine/stream-values.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
@@ -37,6 +38,8 @@ export type Failure = Pick<SqlError, "code" | "message" | "rawCode">;
 
 export interface TaskResult {
   results: Result[];
+  /** Of each statement that has run, with or without success. */
+  timesMs: number[];
   description: Description | null;
   /** Of the statement after the last result, or of the commit. */
   failure: Failure | null;
@@ -89,5 +92,5 @@ export function failureOf({ code, message, rawCode }: SqlError): Failure {
 }
 
 export function errorOf({ code, message, rawCode }: Failure): SqlError {
-  return new SqlError(code, message, rawCode);
+  return Object.assign(new SqlError(code, message, rawCode), { extendedCode: extendedNameOf(rawCode) });
 }

@@ -56,10 +56,14 @@ export class Runner {
   constructor(host: RunnerHost, signals: Signals | null) {
     this.#host = host;
     this.#signals = signals;
-    this.#engine = new Engine(host.module, {
-      ...host,
-      openScratch: () => new ScratchFile(host.disk, host.sizes),
-    });
+    this.#engine = new Engine(
+      host.module,
+      {
+        ...host,
+        openScratch: () => new ScratchFile(host.disk, host.sizes),
+      },
+      signals === null,
+    );
     this.#connections = new Connections(this.#engine, signals === null);
   }
 
@@ -122,6 +126,7 @@ export class Runner {
   #runTask(task: Task, index: number, view: View): TaskResult {
     const result: TaskResult = {
       results: [],
+      timesMs: [],
       description: null,
       failure: null,
       needsLock: false,
@@ -161,7 +166,10 @@ export class Runner {
     if (form !== "plain") connection.execute(plainQuery("BEGIN"), UNLIMITED);
     for (const query of queries) {
       const wasAutocommit = connection.handle.isAutocommit;
-      const found = connection.execute(query, beginStatement(leftBytes));
+      const startedAt = this.#host.now();
+      const found = orError(() => connection.execute(query, beginStatement(leftBytes)));
+      result.timesMs.push(this.#host.now() - startedAt);
+      if (found instanceof SqlError) throw found;
       leftBytes -= found.bytes;
       result.results.push(found);
       if (!wasAutocommit && connection.handle.isAutocommit) return;

@@ -24,7 +24,31 @@ const VALUES = [
 ];
 const insert = (name) => ({ sql: "INSERT INTO parent (name) VALUES (?)", args: [name] });
 
+const hasPages = process.env.OPENER === "openDatabase";
+const TEXTS = JSON.stringify([
+  null,
+  "",
+  "a",
+  "A",
+  "aab",
+  "a-b",
+  "a b",
+  "a\n",
+  "\u00a0",
+  "é",
+  "😀",
+  "]",
+  "}",
+  12,
+]);
+const PATTERNS =
+  String.raw`a ^a$ ^.$ ^a+b?$ a{2} ^a{,1}$ ^(a|b)*$ \w \W \d\d \s \S \bb []a] [^]a] [a-c] [\]] ] } \. \u00e9
+  \x41 \n ( [a (?=a) (a)\1 a\-b [[:alpha:]] [\d] \p{L}`.split(/\s+/);
+const matching = (pattern) => (client) =>
+  client.execute({ sql: "SELECT ?1, value REGEXP ?1 FROM json_each(?2)", args: [pattern, TEXTS] });
+
 const CALLS = [
+  ...(hasPages ? [null, "", ...PATTERNS].map(matching) : []),
   (client) => client.executeMultiple(SCHEMA),
   ...VALUES.map(
     (value) => (client) => client.execute({ sql: "SELECT ?1 AS a, typeof(?1) AS b", args: [value] }),
@@ -62,7 +86,9 @@ const CALLS = [
     const transaction = await client.transaction("write");
     const results = [await transaction.execute(insert("fifth"))];
     await transaction.executeMultiple("SAVEPOINT a; DELETE FROM parent; ROLLBACK TO a; RELEASE a");
-    await assert.rejects(transaction.execute(insert("fifth")), { code: "SQLITE_CONSTRAINT" });
+    await assert.rejects(transaction.execute(insert("fifth")), {
+      code: hasPages ? "SQLITE_CONSTRAINT_UNIQUE" : "SQLITE_CONSTRAINT",
+    });
     results.push(await transaction.execute("SELECT count(*) FROM child"));
     await transaction.commit();
     return results;
@@ -87,7 +113,10 @@ function shown(result) {
 
 async function outcomesOf(client) {
   const outcomes = [];
-  for (const call of CALLS) outcomes.push(await call(client).then(shown, ({ code }) => code));
+  for (const call of CALLS)
+    outcomes.push(
+      await call(client).then(shown, ({ code, extendedCode }) => (hasPages && extendedCode) || code),
+    );
   return outcomes;
 }
 

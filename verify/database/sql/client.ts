@@ -2,7 +2,7 @@
 import { Failure, type TestClient } from "../../../src/sqlite/database/client-for-tests.js";
 import { sqlErrorOf } from "../../../src/sqlite/database/sessions/sessions.js";
 import { splitScript } from "../../../src/sqlite/database/statements/statement.js";
-import { marked, SQL_ERRORS } from "./history.js";
+import { isSqlError, marked } from "./history.js";
 import { DONE, failed, resultOf } from "./native.js";
 import type { Server, Stage } from "./stage.js";
 import { type Drawn, plain } from "./statements.js";
@@ -56,7 +56,7 @@ export class Client {
     const queries = drawn.map(({ sql, args }) => ({ sql: marked(this.#number, sql), args }));
     const outcomes = await client.batch(queries, hasForeignKeys).catch((error) => [asFailure(error)]);
     const last = outcomes.at(-1);
-    if (last instanceof Failure && !SQL_ERRORS.includes(last.code)) {
+    if (last instanceof Failure && !isSqlError(last.code)) {
       const whole = [begin, ...literals].join(";");
       this.#stage.excuse(last, whole);
       transaction.lost = { statements: [whole], code: last.code, isUndone: saysUndone(last) };
@@ -80,7 +80,7 @@ export class Client {
     const statements = drawn.map(({ literal }) => literal);
     const sql = statements.map((each) => `${each} ${marked(this.#number, "")}`).join(";");
     const failure = await client.script(sql).then(() => null, asFailure);
-    if (failure === null || SQL_ERRORS.includes(failure.code))
+    if (failure === null || isSqlError(failure.code))
       transaction.seen.push({ sql, method: "script", result: failure === null ? DONE : failed(failure) });
     else {
       this.#stage.excuse(failure, sql);

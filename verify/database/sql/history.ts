@@ -9,7 +9,9 @@ import type { Executed } from "../../../test/support/page-cluster.js";
 import { NativeConnection } from "./native.js";
 
 /** The errors that native SQLite must give too. Any other needs a fault to explain it. */
-export const SQL_ERRORS = ["SQLITE_ERROR", "SQLITE_CONSTRAINT", "SQLITE_MISMATCH", "SQLITE_READONLY"];
+export function isSqlError(code: string): boolean {
+  return /^SQLITE_(?:ERROR|CONSTRAINT|MISMATCH|READONLY)/.test(code);
+}
 
 interface Seen {
   /** With its values written into it. */
@@ -139,7 +141,7 @@ export class History {
         !lost.isUndone,
         `keepsRollbacks: it is committed despite ${lost.code}: ${described(transaction)}`,
       );
-      const count = results.length + Number(failure !== null && SQL_ERRORS.includes(failure.code));
+      const count = results.length + Number(failure !== null && isSqlError(failure.code));
       connection.script(lost.statements.slice(0, count).join(";"));
     }
     connection.script("ROLLBACK");

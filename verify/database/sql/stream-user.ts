@@ -1,6 +1,6 @@
 // Uses one stream as a program uses a connection: it keeps settings and temporary tables, and goes on after errors.
 import { Failure, type TestStream } from "../../../src/sqlite/database/client-for-tests.js";
-import { marked, SQL_ERRORS, type Transaction } from "./history.js";
+import { isSqlError, marked, type Transaction } from "./history.js";
 import { failed, resultOf } from "./native.js";
 import { CRASHED, type Stage, TIMEOUTS } from "./stage.js";
 import { COUNTERS, type Drawn, INERT_PRAGMAS, plain } from "./statements.js";
@@ -111,7 +111,7 @@ export class StreamUser {
       this.#hasWritten ||= outcome.changes > 0;
       return true;
     }
-    if (SQL_ERRORS.includes(outcome.code))
+    if (isSqlError(outcome.code))
       transaction.seen.push({ sql: literal, method: "execute", result: failed(outcome) });
     else {
       this.#stage.excuse(outcome, literal);

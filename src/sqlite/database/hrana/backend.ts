@@ -38,8 +38,8 @@ export interface StreamSession {
   execute(query: Query, mostBytes: number): Promise<Outcome>;
   /** Each step of the iteration runs the next part of the script. */
   script(sql: string, mostBytes: number): Iterable<Promise<Outcome>>;
-  /** Null if the statements after this `begin` have to run one by one. */
-  whole(begin: string, queries: readonly Query[]): WholeTransaction | null;
+  /** Null if the statements after this `begin` have to run one by one. `isLast`: the stream then closes. */
+  whole(begin: string, queries: readonly Query[], isLast: boolean): WholeTransaction | null;
   describe(sql: string): Promise<Description>;
   /** Its client has gone during a request. `close` follows when that has ended. */
   abandon(): void;

@@ -55,8 +55,8 @@ export function cursorJson({ baton, results: [result] }: PipelineResponse): stri
   return `${lines.join("\n")}\n`;
 }
 
-function errorJson({ message, code }: SqlError): string {
-  return JSON.stringify({ message, code });
+function errorJson({ message, code, extendedCode }: SqlError): string {
+  return JSON.stringify({ message, code: extendedCode ?? code });
 }
 
 function fieldsOf(response: StreamResponse): string {

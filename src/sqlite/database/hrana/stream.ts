@@ -22,6 +22,8 @@ export class Stream {
   #storedBytes = 0;
   /** How many bytes of rows the answer to the current pipeline may still get. */
   #leftBytes = 0;
+  /** The last request with statements, if the current pipeline closes the stream. */
+  #lastRequest: StreamRequest | undefined;
   isClosed = false;
 
   constructor(session: StreamSession) {
@@ -54,6 +56,8 @@ export class Stream {
     this.#leftBytes = mostBytes;
     const results: (StreamResponse | SqlError)[] = [];
     const wasAutocommit = this.#session.isAutocommit;
+    const closes = requests.some(({ type }) => type === "close");
+    this.#lastRequest = closes ? requests.findLast(({ type }) => WITH_STATEMENTS.includes(type)) : undefined;
     this.#session.beginPipeline();
     for (const request of requests) {
       try {
@@ -97,7 +101,7 @@ export class Stream {
       case "execute":
         return { type, result: orThrow(await this.#execute(request.stmt)) };
       case "batch":
-        return { type, outcomes: await this.#batch(request.steps) };
+        return { type, outcomes: await this.#batch(request.steps, request === this.#lastRequest) };
       case "sequence":
         for (const part of this.#session.script(this.#textOf(request.sql), this.#leftBytes))
           orThrow(await part);
@@ -149,7 +153,7 @@ export class Stream {
     return wantsRows ? outcome : { ...outcome, rows: [] };
   }
 
-  async #batch(steps: readonly BatchStep[]): Promise<(Outcome | null)[]> {
+  async #batch(steps: readonly BatchStep[], closes: boolean): Promise<(Outcome | null)[]> {
     const outcomes: (Outcome | null)[] = [];
     while (outcomes.length < steps.length) {
       const first = outcomes.length;
@@ -158,7 +162,9 @@ export class Stream {
         outcomes.push(null);
         continue;
       }
-      const whole = this.#session.isAutocommit ? orError(() => this.#wholeTransaction(steps, first)) : null;
+      const whole = this.#session.isAutocommit
+        ? orError(() => this.#wholeTransaction(steps, first, closes))
+        : null;
       // A step that has an error by itself gets it when its turn comes.
       if (whole === null || whole instanceof SqlError) outcomes.push(await this.#execute(stmt));
       else for (const outcome of await this.#executeWhole(whole)) outcomes.push(outcome);
@@ -187,7 +193,7 @@ export class Stream {
    * Clients write a transaction as `BEGIN`, its statements and `COMMIT`, each if the step before has succeeded, and
    * `ROLLBACK` if the commit has not. Returns those statements if such steps begin at `first`.
    */
-  #wholeTransaction(steps: readonly BatchStep[], first: number): Whole | null {
+  #wholeTransaction(steps: readonly BatchStep[], first: number, closes: boolean): Whole | null {
     if (this.#kindOf(steps[first]!) !== "begin") return null;
     const queries: Query[] = [];
     for (let at = first + 1; isAfterSuccessOf(steps[at]?.condition, at - 1); at += 1) {
@@ -195,7 +201,12 @@ export class Stream {
         const last = steps[at + 1];
         const isOtherwise = last?.condition?.type === "not" && isAfterSuccessOf(last.condition.condition, at);
         if (!isOtherwise || this.#kindOf(last!) !== "rollback") return null;
-        const run = this.#session.whole(this.#textOf(steps[first]!.stmt.sql), queries);
+        // libSQL's `migrate()` ends with a pragma.
+        const isLast =
+          closes &&
+          steps.length <= at + 3 &&
+          steps.slice(at + 2).every((step) => this.#kindOf(step) === "pragma");
+        const run = this.#session.whole(this.#textOf(steps[first]!.stmt.sql), queries, isLast);
         return run === null ? null : { queries, run };
       }
       queries.push(this.#queryOf(steps[at]!.stmt));

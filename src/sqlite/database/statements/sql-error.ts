@@ -7,6 +7,8 @@ export class SqlError extends Error {
   readonly code: string;
   /** SQLite's extended result code, which tells the kinds of constraints apart. Prisma reads it by this name. */
   readonly rawCode: number;
+  /** Its name. Hrana has one field for a code, and gets this one if it is set. */
+  declare readonly extendedCode?: string | undefined;
 
   constructor(code: string, message: string, rawCode = numberOf(code)) {
     super(message);
