@@ -9,3 +9,14 @@ export {
   openDatabase,
   type ReplicatedDatabase,
 } from "./open-database.js";
+export type {
+  Sqlite3Callback,
+  Sqlite3Database,
+  Sqlite3Error,
+  Sqlite3Method,
+  Sqlite3Module,
+  Sqlite3Queries,
+  Sqlite3Statement,
+} from "./sqlite3/api.js";
+export { kyselyDialect } from "./sqlite3/kysely.js";
+export { typeormSource } from "./sqlite3/typeorm.js";

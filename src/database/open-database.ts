@@ -24,6 +24,8 @@ import { Pages } from "./pages/pages.js";
 import type { SessionTimeouts } from "./sessions/context.js";
 import { prismaMigrator } from "./sessions/prisma-migrator.js";
 import { MOST_OWN_STREAMS, Sessions } from "./sessions/sessions.js";
+import type { Sqlite3Module } from "./sqlite3/api.js";
+import { sqlite3Of } from "./sqlite3/module.js";
 import { nodeInspector, nodeThreads } from "./threads/node-threads.js";
 
 /**
@@ -65,6 +67,8 @@ export interface ReplicatedDatabase
    * such an error ends the transaction.
    */
   readonly prismaFetch: DatabaseFetch;
+  /** The API of the package `sqlite3`, which Knex, Sequelize and Keyv take as their driver. */
+  readonly sqlite3: Sqlite3Module;
   /**
    * Calls `work` while no other replica writes, and no other call of this method runs on any replica. Use it for your
    * ORM's migrator: until it ends, statements that this process has begun meanwhile have no time limit. If this
@@ -180,5 +184,8 @@ function start(
       },
     },
   );
-  return { database, isOpen: () => replica.isOpen && !replica.isClosing };
+  return {
+    database: Object.assign(database, { sqlite3: sqlite3Of(sessions) }),
+    isOpen: () => replica.isOpen && !replica.isClosing,
+  };
 }

@@ -14,6 +14,7 @@ import { DatabaseFile } from "./database-file.js";
 import { checkDrop } from "./dropped-table.js";
 import type { Access, Counter, Engine } from "./engine.js";
 import { errorOfFile, Handle } from "./handle.js";
+import { valuesOrNulls } from "./optional-arguments.js";
 import type { Prepared } from "./prepared.js";
 import { headOf, meansOn, withBackticks } from "./sql-text.js";
 import { STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
@@ -209,9 +210,9 @@ export class Connection {
       throw sqliteError(Code.READONLY, "attempt to write in a read-only transaction");
     if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)
       checkDrop(this.handle, facts.droppedTable);
-    prepared.bind(valuesFor(prepared.parameters, query));
+    prepared.bind((query.hasOptionalArguments ? valuesOrNulls : valuesFor)(prepared.parameters, query));
     const found = this.#forClient({ facts, conditions, prepared, reason: null }, () =>
-      this.#collect(prepared, query.wantsRows, conditions.mostBytes),
+      this.#collect(prepared, query, conditions.mostBytes),
     );
     if (prepared.isRunning && !prepared.isReadOnly) this.#undo(prepared);
     const changesRows = writes && OF_ROWS.includes(facts.verb);
@@ -231,7 +232,11 @@ export class Connection {
     };
   }
 
-  #collect(prepared: Prepared, wantsRows: boolean, mostBytes: number): Pick<Result, "rows" | "bytes"> {
+  #collect(
+    prepared: Prepared,
+    { wantsRows, stopsAtFirstRow }: Query,
+    mostBytes: number,
+  ): Pick<Result, "rows" | "bytes"> {
     const rows: StoredValue[][] = [];
     let bytes = 0;
     while (prepared.step()) {
@@ -240,6 +245,7 @@ export class Connection {
       bytes += bytesOf(row);
       if (bytes > mostBytes) throw answerTooBig();
       rows.push(row);
+      if (stopsAtFirstRow && prepared.isReadOnly) break;
     }
     return { rows, bytes };
   }

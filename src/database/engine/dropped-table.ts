@@ -16,7 +16,7 @@ export function checkDrop(handle: Handle, table: string): void {
     )
       continue;
     throw refused(
-      `dropping ${table} would delete or change rows of ${child}: to rebuild a table, turn foreign keys off, with client.migrate() or the fetch of exclusively(); otherwise remove those rows first`,
+      `dropping ${table} would delete or change rows of ${child}: to rebuild a table, turn foreign keys off before its transaction begins (with libSQL's client, use client.migrate() or the fetch of exclusively()); otherwise remove those rows first`,
     );
   }
 }

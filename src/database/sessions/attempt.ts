@@ -25,7 +25,7 @@ const LONG_MIGRATION =
 
 export class Attempt {
   readonly #context: Context;
-  readonly #id: StateId;
+  readonly id: StateId;
   readonly base: Snapshot;
   readonly thread: Thread;
   #isApplied = false;
@@ -34,7 +34,7 @@ export class Attempt {
   /** `home` is the worker that has the stream's temporary objects, if any. Call `end` in any case. */
   constructor(context: Context, home: Thread | null) {
     this.#context = context;
-    this.#id = context.replica.options.randomHex(ID_BYTES);
+    this.id = context.replica.options.randomHex(ID_BYTES);
     this.base = context.pages.pin();
     try {
       this.thread = context.threads.takeWriter(home);
@@ -46,7 +46,7 @@ export class Attempt {
 
   run(tasks: readonly Task[], clients: readonly TaskClient[]): Promise<Ran> {
     assert(!this.#hasEnded, "an attempt runs only in its turn");
-    const running = this.thread.run({ kind: "run", snapshot: this.base, draft: this.#id, tasks }, clients);
+    const running = this.thread.run({ kind: "run", snapshot: this.base, draft: this.id, tasks }, clients);
     if (!clients.some(({ isUnlimited }) => isUnlimited)) return running;
     const context = this.#context;
     const { clock } = context.replica;
@@ -69,7 +69,7 @@ export class Attempt {
     const exclusion = gate.exclusionFor({ base: this.base.id });
     const outcome = await pages.commit({
       changes,
-      id: this.#id,
+      id: this.id,
       tables,
       nextPiece: () => this.thread.nextPiece(),
     });
@@ -78,7 +78,7 @@ export class Attempt {
     if (outcome.kind === "refused") throw outcome.error;
     if (exclusion !== null) exclusion.mayHaveWritten = true;
     if (outcome.kind === "unknown") throw outcome.error;
-    if (exclusion !== null) exclusion.expected = this.#id;
+    if (exclusion !== null) exclusion.expected = this.id;
     this.#isApplied = true;
   }
 

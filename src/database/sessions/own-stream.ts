@@ -4,18 +4,15 @@ import type { Query, StreamSession, WholeTransaction } from "../../sqlite/databa
 import { transactionWouldEnd } from "../../sqlite/database/hrana/carry-over.js";
 import type { Description } from "../../sqlite/database/hrana/responses.js";
 import type { Outcome } from "../../sqlite/database/machine/results.js";
-import { refused, SqlError } from "../../sqlite/database/statements/sql-error.js";
-import { firstTokens, meansOn, statementsOf, unquoted } from "../engine/sql-text.js";
+import { refused, type SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { firstTokens, meansOn, unquoted } from "../engine/sql-text.js";
 import { encodeValues } from "../engine/stream-values.js";
-import { plainQuery } from "../threads/runner.js";
+import { runScript } from "./script.js";
 import type { Session } from "./session.js";
 import { isControl, kindOf } from "./statement-kind.js";
 
 /** A snapshot keeps nobody waiting. It ends at all only because HTTP does not tell that its client has died. */
 export const LONG_SILENCE_MS = 3_600_000;
-/** A script is read in parts of at most so many statements, or little more than so many characters. */
-const PART_STATEMENTS = 1000;
-const PART_LENGTH = 1 << 18;
 /** Without these, later statements would store or find other rows. */
 const DECISIVE_PRAGMAS = [
   "case_sensitive_like",
@@ -70,18 +67,8 @@ export class OwnStream implements StreamSession {
     return (await this.#runSome([query], mostBytes)).at(-1)!;
   }
 
-  *script(script: string): Iterable<Promise<Outcome>> {
-    const { commits } = this.session;
-    let part: Query[] = [];
-    let length = 0;
-    for (const sql of statementsOf(script)) {
-      length += sql.length;
-      if (part.push(plainQuery(sql)) < PART_STATEMENTS && length < PART_LENGTH) continue;
-      yield this.#runPart(part, commits);
-      part = [];
-      length = 0;
-    }
-    if (part.length > 0) yield this.#runPart(part, commits);
+  script(script: string): Iterable<Promise<Outcome>> {
+    return runScript(script, this.session, (queries) => this.#runSome(queries, 0));
   }
 
   whole(begin: string, queries: readonly Query[], isLast: boolean): WholeTransaction | null {
@@ -105,22 +92,6 @@ export class OwnStream implements StreamSession {
 
   close(): void {
     this.session.close();
-  }
-
-  async #runPart(queries: Query[], commitsBefore: number): Promise<Outcome> {
-    let last: Outcome;
-    do {
-      const outcomes = await this.#runSome(queries, 0);
-      queries.splice(0, outcomes.length);
-      last = outcomes.at(-1)!;
-    } while (queries.length > 0 && !(last instanceof SqlError));
-    // SQLITE_BUSY would invite the client to repeat the whole script.
-    if (last instanceof SqlError && last.code === "SQLITE_BUSY" && this.session.commits > commitsBefore)
-      return new SqlError(
-        "SQLITE_ABORT",
-        `the script's first statements are committed, but a later one has failed: ${last.message}`,
-      );
-    return last;
   }
 
   async #runSome(queries: readonly Query[], mostBytes: number): Promise<Outcome[]> {

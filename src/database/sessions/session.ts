@@ -24,6 +24,7 @@ import {
   kindOf,
   type StatementKind,
 } from "./statement-kind.js";
+import { REBUILD_PAUSE_MS, TableRebuild } from "./table-rebuild.js";
 import { type Done, doneOn, type Writers } from "./writers.js";
 
 export const MOST_TEMPORARY_STREAMS = 64;
@@ -31,9 +32,20 @@ export const MOST_TEMPORARY_STREAMS = 64;
 /**
  * - `migrator`: the one connection of exclusive work.
  * - `program`: a stream of this process, which may be one of exclusive work.
+ * - `lasting`: the same for a connection of `database.sqlite3`.
  * - `port`: a stream of a listener.
  */
-export type Origin = "migrator" | "program" | "port";
+export type Origin = "migrator" | "program" | "lasting" | "port";
+
+export class TemporaryObjectsLost extends SqlError {
+  constructor(origin: Origin) {
+    const wayOut = origin === "lasting" ? "create them again" : "open a new one";
+    super(
+      "SQLITE_ABORT",
+      `this connection has lost its temporary tables with a failed transaction or thread: ${wayOut}`,
+    );
+  }
+}
 
 interface Writing {
   readonly kind: "writing";
@@ -49,6 +61,7 @@ export class Session {
   readonly #writers: Writers;
   readonly #origin: Origin;
   readonly #stream: number;
+  readonly #rebuild: TableRebuild | null;
   #transaction: Transaction | null = null;
   #endTurn: (() => void) | null = null;
   /** The worker that has its temporary objects, or had them until they were lost. */
@@ -66,11 +79,16 @@ export class Session {
     this.#writers = writers;
     this.#origin = origin;
     this.#stream = context.newStream();
+    this.#rebuild = origin === "lasting" ? new TableRebuild() : null;
     this.values = values;
   }
 
   get isAutocommit(): boolean {
     return this.#transaction === null;
+  }
+
+  get hasFailedTransaction(): boolean {
+    return this.#transaction?.kind === "failed";
   }
 
   get isInReadOnlyTransaction(): boolean {
@@ -79,7 +97,7 @@ export class Session {
 
   /** Exclusive work may use the database's own fetch, and nothing tells those calls from the program's others. */
   get isUnlimited(): boolean {
-    if (this.#origin !== "program") return this.#origin === "migrator";
+    if (this.#origin === "migrator" || this.#origin === "port") return this.#origin === "migrator";
     return this.#begunDuring !== null && this.#begunDuring === this.#context.exclusiveWork;
   }
 
@@ -89,6 +107,11 @@ export class Session {
 
   /** Runs the first statement, and as many of the next as can travel with it. Only the last outcome can be an error. */
   async runSome(queries: readonly Query[], mostBytes: number): Promise<Outcome[]> {
+    if (this.#rebuild !== null) {
+      // The statements of a script travel together.
+      this.#rebuild.see(queries[0]!.sql, this.isAutocommit && queries.length === 1);
+      if (this.isAutocommit && !this.#rebuild.isStep) this.#leaveTurn();
+    }
     const result = await this.#step(queries, () => this.#dispatch(queries, mostBytes));
     return result instanceof SqlError ? [result] : result === null ? [NO_RESULT] : outcomesOf(result);
   }
@@ -124,10 +147,19 @@ export class Session {
 
   /** Only between statements. Rolls back an open transaction. */
   close(): void {
-    this.#abort(null);
+    this.endTransaction(null);
+    this.forgetTemporaryObjects();
+  }
+
+  /** Only between statements. With an `error`, statements get that until the client ends the transaction too. */
+  endTransaction(error: SqlError | null): void {
+    this.#abort(error);
+    this.#leaveTurn();
+  }
+
+  forgetTemporaryObjects(): void {
     if (this.#home !== null) this.#context.threads.evict(this.#home, this.#stream);
     this.#home = null;
-    this.#leaveTurn();
   }
 
   async #step<T extends TaskResult | null>(
@@ -140,7 +172,7 @@ export class Session {
     this.#begunDuring = this.#context.exclusiveWork;
     try {
       if (this.isGone) throw clientHasGone();
-      if (this.#transaction?.kind !== "failed") this.#checkHome();
+      if (this.#transaction?.kind !== "failed" && !this.#onlySetsValue(queries)) this.#checkHome();
       const result = await work();
       if (result !== null) observations.noteResult(queries, result);
       return result;
@@ -153,18 +185,24 @@ export class Session {
       if (this.#transaction?.kind === "writing") this.#watchIdleness();
       else {
         this.#context.futureTenants.delete(this.#stream);
-        if (!this.#keepsTurn(this.values)) this.#leaveTurn();
+        if (this.#rebuild?.isStep)
+          this.#idleTimer = replica.clock.at(replica.clock.now() + REBUILD_PAUSE_MS, () => this.#leaveTurn());
+        else if (!this.#keepsTurn(this.values)) this.#leaveTurn();
       }
     }
+  }
+
+  /** A migrator that could not turn foreign keys on again would leave them off in its pool. */
+  #onlySetsValue([first]: readonly Query[]): boolean {
+    return (
+      this.#home !== null && this.isAutocommit && first !== undefined && foreignKeysSetBy(first.sql) !== null
+    );
   }
 
   #checkHome(): void {
     const home = this.#home;
     if (home === null || (home.isAlive && home.tenants.has(this.#stream))) return;
-    const error = new SqlError(
-      "SQLITE_ABORT",
-      "this connection has lost its temporary tables with a failed transaction or thread: open a new one",
-    );
+    const error = new TemporaryObjectsLost(this.#origin);
     if (!this.isAutocommit) this.#abort(error);
     throw error;
   }
@@ -234,7 +272,7 @@ export class Session {
       const result = await this.#read(task, createsTemporary);
       if (!result.needsLock) return result;
     }
-    if (this.#home !== null || this.#origin === "migrator")
+    if (this.#home !== null || this.#origin === "migrator" || this.#rebuild?.isStep)
       return this.#runInTurn(await this.#beginWriting(false), task);
     this.#writers.checkRoom();
     return this.#adopt(await this.#writers.write(task, this));
@@ -315,12 +353,15 @@ export class Session {
     task: Task,
     mustStayOpen = task.form === "describe",
   ): Promise<TaskResult> {
+    const rebuild = this.#rebuild?.isStep ? this.#rebuild : null;
     let isCommitting = false;
     try {
+      rebuild?.beforeStep(attempt.base.id);
       const { results, changes, tables } = await attempt.run([task], [this]);
       const result = results[0]!;
       isCommitting = changes !== null;
       if (changes !== null) await attempt.commit(changes, tables);
+      rebuild?.afterStep(isCommitting ? attempt.id : attempt.base.id, result.failure === null);
       this.#adopt(doneOn(attempt.thread, task, result));
       if (result.binding === "transaction") return result;
       // A constraint ends a transaction only if the SQL has asked for that, as with OR ROLLBACK.
@@ -361,8 +402,8 @@ export class Session {
     if (this.#origin === "migrator") return;
     const { replica, timeouts } = this.#context;
     this.#idleTimer = replica.clock.at(replica.clock.now() + timeouts.idleTransactionMs, () => {
-      this.#abort(idleForTooLong(timeouts.idleTransactionMs));
-      this.#leaveTurn();
+      if (this.#origin === "lasting" && this.isUnlimited) this.#watchIdleness();
+      else this.endTransaction(idleForTooLong(timeouts.idleTransactionMs));
     });
   }
 }

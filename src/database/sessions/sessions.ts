@@ -5,11 +5,12 @@ import { MOST_ANSWER_BYTES } from "../../sqlite/database/listen-options.js";
 import { LockKeeper } from "../../sqlite/database/sessions/lock-keeper.js";
 import type { SomeReplica } from "../../sqlite/database/sessions/some-replica.js";
 import { refused } from "../../sqlite/database/statements/sql-error.js";
-import { decodeValues, NEW_STREAM } from "../engine/stream-values.js";
+import { decodeValues, NEW_STREAM, type StreamValues } from "../engine/stream-values.js";
 import type { Pages } from "../pages/pages.js";
 import type { ThreadPlatform } from "../threads/port.js";
 import { Context, type SessionTimeouts } from "./context.js";
 import { startIntegrityChecks } from "./integrity-checks.js";
+import { LastingConnection } from "./lasting-connection.js";
 import { OwnStream } from "./own-stream.js";
 import { type Origin, Session } from "./session.js";
 import { SharedConnection } from "./shared-connection.js";
@@ -17,7 +18,7 @@ import { Writers } from "./writers.js";
 
 /** Calls and transactions of this process that are open at a time. */
 export const MOST_OWN_STREAMS = 65_536;
-/** A migrator has no earlier stream, so `changes()` and `last_insert_rowid()` are never refused. */
+/** A connection that lasts has no earlier stream, so `changes()` and `last_insert_rowid()` are never refused. */
 const NEW_CONNECTION = { ...NEW_STREAM, hasInserted: true, hasWritten: true };
 
 export class Sessions {
@@ -49,6 +50,12 @@ export class Sessions {
         return values === null ? undefined : new OwnStream(new Session(context, writers, origin, values));
       },
     };
+  }
+
+  connect(pragmas: StreamValues["pragmas"]): LastingConnection {
+    return new LastingConnection(
+      new Session(this.context, this.writers, "lasting", { ...NEW_CONNECTION, pragmas }),
+    );
   }
 
   /** Close it afterwards. */

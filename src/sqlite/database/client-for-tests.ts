@@ -1,4 +1,5 @@
 // A client of Hrana that sends what `@libsql/client` sends, for the tests that run without that package.
+import assert from "node:assert/strict";
 import type { StoredValue } from "../connection.js";
 import type { HttpAnswer } from "./hrana/service.js";
 
@@ -88,7 +89,20 @@ export class TestClient {
   }
 
   /** The outcomes of the queries up to the first error, which may be that of the commit. Rejects if `BEGIN` fails. */
-  async batch(queries: readonly Query[], hasForeignKeys = true): Promise<(Rows | Failure)[]> {
+  batch(queries: readonly Query[], hasForeignKeys = true): Promise<(Rows | Failure)[]> {
+    return this.#batch(queries, hasForeignKeys, false);
+  }
+
+  /** The same between two pragmas, whose errors the real client would leave as unhandled rejections. */
+  migrate(queries: readonly Query[]): Promise<(Rows | Failure)[]> {
+    return this.#batch(queries, false, true);
+  }
+
+  async #batch(
+    queries: readonly Query[],
+    hasForeignKeys: boolean,
+    restoresKeys: boolean,
+  ): Promise<(Rows | Failure)[]> {
     const before = hasForeignKeys ? [] : [{ stmt: stmtOf("PRAGMA foreign_keys=off") }];
     const begin = before.length;
     const ok = (step: number) => ({ type: "ok", step });
@@ -97,8 +111,17 @@ export class TestClient {
       { stmt: stmtOf("BEGIN DEFERRED") },
       ...[...queries, "COMMIT"].map((query, i) => ({ condition: ok(begin + i), stmt: stmtOf(query) })),
       { condition: { type: "not", cond: ok(begin + queries.length + 1) }, stmt: stmtOf("ROLLBACK") },
+      ...(restoresKeys ? [{ stmt: stmtOf("PRAGMA foreign_keys=on") }] : []),
     ];
     const [{ result }] = await this.stream().pipeline({ type: "batch", batch: { steps } }, { type: "close" });
+    if (restoresKeys) {
+      result.step_results.pop();
+      assert.equal(
+        result.step_errors.pop() ?? result.step_errors[0],
+        null,
+        "switchesKeys: a pragma of migrate() fails",
+      );
+    }
     const errors: Json[] = result.step_errors.slice(begin, -1);
     if (errors[0] !== null) throw new Failure(errors[0]);
     const results: Json[] = result.step_results.slice(begin + 1, -2);

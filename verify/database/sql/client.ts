@@ -1,10 +1,11 @@
 // One client of the search. Each of its acts takes a new stream: for a batch, a script, a migration, or for a while.
-import { Failure, type TestClient } from "../../../src/sqlite/database/client-for-tests.js";
+import { Failure, TestClient } from "../../../src/sqlite/database/client-for-tests.js";
 import { sqlErrorOf } from "../../../src/sqlite/database/sessions/sessions.js";
 import { splitScript } from "../../../src/sqlite/database/statements/statement.js";
 import { isSqlError, marked } from "./history.js";
+import { LastingStream } from "./lasting-stream.js";
 import { DONE, failed, resultOf } from "./native.js";
-import type { Server, Stage } from "./stage.js";
+import { GONE, type Server, type Stage } from "./stage.js";
 import { type Drawn, plain } from "./statements.js";
 import { asFailure, StreamUser, saysUndone } from "./stream-user.js";
 
@@ -27,25 +28,49 @@ export class Client {
   async act(server: Server): Promise<void> {
     const { dice, statements, hasMigrators } = this.#stage;
     const some = (draw: () => Drawn): Drawn[] => Array.from({ length: 1 + dice.below(3) }, draw);
+    const client = this.#maybeImpatient(server.client);
     const acts = {
-      stream: () => new StreamUser(this.#stage, this.#number, server.client.stream()).use(),
+      lasting: () => new StreamUser(this.#stage, this.#number, new LastingStream(this.#stage, server)).use(),
+      stream: () => new StreamUser(this.#stage, this.#number, client.stream()).use(),
       batch: () =>
         this.batch(
-          server.client,
+          client,
           some(() => statements.any(false)),
-          true,
+          dice.chance(0.7),
         ),
       script: () =>
         this.#script(
-          server.client,
+          client,
           some(() => statements.write()),
         ),
-      migration: () => this.#migrate(server.client),
+      migration: () => this.#migrate(client),
       exclusive: () => this.#exclusively(server),
     };
     await acts[
-      dice.weighted({ stream: 10, batch: 4, script: 4, migration: 1, exclusive: Number(hasMigrators) })
+      dice.weighted({
+        stream: 8,
+        lasting: 5,
+        batch: 4,
+        script: 4,
+        migration: 1,
+        exclusive: Number(hasMigrators),
+      })
     ]();
+  }
+
+  /** One that goes away after a while, as with an aborted `fetch`. */
+  #maybeImpatient(client: TestClient): TestClient {
+    const { dice, world, isCalm, reach } = this.#stage;
+    if (isCalm || !dice.chance(0.15)) return client;
+    const gone = new AbortController();
+    void world.sleep(dice.next() * dice.pick([2, 20, 200])).then(() => gone.abort());
+    return new TestClient(async (path, body) => {
+      const wasThere = !gone.signal.aborted;
+      const answer = await client.send(path, body, gone.signal);
+      if (!gone.signal.aborted) return answer;
+      if (wasThere) reach("a client goes away during a call");
+      throw new Failure({ code: GONE, message: "its client has gone" });
+    });
   }
 
   /** Resolves with whether it has committed. */
@@ -54,7 +79,9 @@ export class Client {
     const begin = `PRAGMA foreign_keys = ${Number(hasForeignKeys)}; BEGIN`;
     const literals = [...drawn.map(({ literal }) => literal), "COMMIT"];
     const queries = drawn.map(({ sql, args }) => ({ sql: marked(this.#number, sql), args }));
-    const outcomes = await client.batch(queries, hasForeignKeys).catch((error) => [asFailure(error)]);
+    const outcomes = await (hasForeignKeys ? client.batch(queries) : client.migrate(queries)).catch(
+      (error) => [asFailure(error)],
+    );
     const last = outcomes.at(-1);
     if (last instanceof Failure && !isSqlError(last.code)) {
       const whole = [begin, ...literals].join(";");
@@ -97,7 +124,7 @@ export class Client {
     let work = Promise.resolve();
     try {
       await server.exclusively((shared) => {
-        work = new StreamUser(this.#stage, this.#number, shared.stream()).use();
+        work = new StreamUser(this.#stage, this.#number, this.#maybeImpatient(shared).stream()).use();
         // The product may answer an error of the work by running it again.
         return work.catch((error: Error) => this.#stage.world.fail(error));
       });

@@ -157,7 +157,8 @@ function place(transaction: Transaction, states: readonly StateId[]): Placed | n
   };
   const commits = sightings.filter((each) => each.result.hasCommitted && isApplied(each));
   check(commits.length <= 1, "commitsOnce: it is in the log twice");
-  if (commits.length === 0 && seen.every(({ sql }) => sql.startsWith("BEGIN"))) return null;
+  if (commits.length === 0 && seen.every(({ sql }) => /^(?:BEGIN|SAVEPOINT|RELEASE a|ROLLBACK)/.test(sql)))
+    return null;
   const sighting = commits[0] ?? sightings.at(-1);
   assert.ok(sighting !== undefined, `no thread has run ${described(transaction)}`);
   check(

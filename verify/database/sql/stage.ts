@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { Random } from "../../../src/base/random.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
+import type { LastingConnection } from "../../../src/database/sessions/lasting-connection.js";
 import { Sessions } from "../../../src/database/sessions/sessions.js";
 import type { Ran, Run } from "../../../src/database/threads/messages.js";
 import type { ThreadPlatform } from "../../../src/database/threads/port.js";
@@ -19,6 +20,10 @@ import { Statements } from "./statements.js";
 
 /** The code of a call whose process has ended. */
 export const CRASHED = "CRASHED";
+/** That of a call whose client has not waited for the answer. */
+export const GONE = "GONE";
+/** That of a statement which its client has interrupted. */
+export const INTERRUPTED = "INTERRUPTED";
 export const TIMEOUTS = { busyTimeoutMs: 5000, idleTransactionMs: 1000, statementTimeoutMs: 30 };
 const LIMITS = { maxAnswerBytes: 1 << 20, maxStreams: 100 };
 /** Any fault can lead to these. */
@@ -29,12 +34,16 @@ const OF_FAULTS = [
 
   "CLOSED",
   CRASHED,
+  GONE,
+  INTERRUPTED,
 ];
 
 /** One life of a replica. */
 export interface Server {
   readonly client: TestClient;
   exclusively(work: (client: TestClient) => Promise<void>): Promise<void>;
+  connect(): LastingConnection;
+  whileAlive<T>(call: () => Promise<T>): Promise<T>;
   killWorker(): void;
 }
 
@@ -98,10 +107,12 @@ export class Stage {
       if (unreportedKills < 0) world.fail(new Error(`staysWell: ${text}`, { cause: error }));
     });
     const clientOf = (service: Pick<HranaService, "answer">): TestClient =>
-      new TestClient((path, body) => whileAlive(life, () => service.answer("POST", path, body)));
+      new TestClient((path, body, gone) => whileAlive(life, () => service.answer("POST", path, body, gone)));
     return {
       client: clientOf(new HranaService(sessions.backend("program"), LIMITS)),
       exclusively: (work) => whileAlive(life, () => sessions.exclusively((shared) => work(clientOf(shared)))),
+      connect: () => sessions.connect({}),
+      whileAlive: (call) => whileAlive(life, call),
       killWorker: () => {
         if (threads.count === 0) return;
         this.reach("a worker is killed");

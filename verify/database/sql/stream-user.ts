@@ -1,9 +1,22 @@
 // Uses one stream as a program uses a connection: it keeps settings and temporary tables, and goes on after errors.
-import { Failure, type TestStream } from "../../../src/sqlite/database/client-for-tests.js";
+import assert from "node:assert/strict";
+import { REBUILD_PAUSE_MS } from "../../../src/database/sessions/table-rebuild.js";
+import { Failure, type Query, type Rows } from "../../../src/sqlite/database/client-for-tests.js";
 import { isSqlError, marked, type Transaction } from "./history.js";
 import { failed, resultOf } from "./native.js";
-import { CRASHED, type Stage, TIMEOUTS } from "./stage.js";
+import { CRASHED, GONE, type Stage, TIMEOUTS } from "./stage.js";
 import { COUNTERS, type Drawn, INERT_PRAGMAS, plain } from "./statements.js";
+
+export type Request =
+  | { readonly type: "close" | "get_autocommit" }
+  | { readonly type: "describe"; readonly sql: string }
+  | { readonly type: "execute"; readonly stmt: { readonly sql: string } };
+
+export interface UsedStream {
+  readonly isLasting?: boolean;
+  execute(query: Exclude<Query, string>): Promise<Rows>;
+  pipeline(request: Request): Promise<object[]>;
+}
 
 export function asFailure(error: unknown): Failure {
   if (error instanceof Failure) return error;
@@ -12,13 +25,13 @@ export function asFailure(error: unknown): Failure {
 
 /** Whether the error promises that its transaction is not committed. */
 export function saysUndone({ code }: Failure): boolean {
-  return code !== "OUTCOME_UNKNOWN" && code !== CRASHED;
+  return code !== "OUTCOME_UNKNOWN" && code !== CRASHED && code !== GONE;
 }
 
 export class StreamUser {
   readonly #stage: Stage;
   readonly #client: number;
-  readonly #stream: TestStream;
+  readonly #stream: UsedStream;
   readonly #usesTemporary: boolean;
   /** The counters are refused before the first write. */
   #hasWritten = false;
@@ -27,7 +40,7 @@ export class StreamUser {
   /** A commit may still take effect, after whatever this stream would do next. */
   #isInDoubt = false;
 
-  constructor(stage: Stage, client: number, stream: TestStream) {
+  constructor(stage: Stage, client: number, stream: UsedStream) {
     this.#stage = stage;
     this.#client = client;
     this.#stream = stream;
@@ -36,9 +49,11 @@ export class StreamUser {
 
   async use(): Promise<void> {
     const { dice, statements } = this.#stage;
+    const { isLasting } = this.#stream;
     const acts = {
       single: () => this.#single(this.#draw()),
       upkeep: () => this.#single(statements.upkeep()),
+      rebuild: () => this.#rebuild(),
       inert: () => this.#sendInert(),
       writing: () =>
         this.#transact(dice.pick(["BEGIN", "BEGIN IMMEDIATE", "SAVEPOINT outer"]), () =>
@@ -48,7 +63,11 @@ export class StreamUser {
     };
     for (let left = 1 + dice.below(10); left > 0 && !this.#isInDoubt; left -= 1) {
       if (this.#hasMetFault) this.#stage.reach("a stream goes on after a fault");
-      await acts[dice.weighted({ single: 10, upkeep: 2, inert: 1, writing: 4, reading: 2 })]();
+      await acts[
+        dice.weighted({ single: 10, upkeep: 2, inert: 1, writing: 4, reading: 2, rebuild: isLasting ? 1 : 0 })
+      ]();
+      // It goes on without the temporary table that it may have lost, so native SQLite must too.
+      if (isLasting && this.#usesTemporary && this.#hasMetFault) await this.#dropTemporary();
     }
     await this.#unjudged({ type: "close" });
   }
@@ -60,8 +79,37 @@ export class StreamUser {
     return statements.any(this.#usesTemporary);
   }
 
-  async #single(statement: Drawn): Promise<void> {
-    await this.#execute(this.#stage.history.begin(this.#client, this), statement);
+  /** Null if it has failed. */
+  async #single(statement: Drawn): Promise<Transaction | null> {
+    const transaction = this.#stage.history.begin(this.#client, this);
+    return (await this.#execute(transaction, statement)) ? transaction : null;
+  }
+
+  /** The first attempt may only report the loss. */
+  async #dropTemporary(): Promise<void> {
+    for (let attempts = 0; attempts < 2 && !this.#isInDoubt; attempts += 1)
+      if (await this.#single(plain("DROP TABLE IF EXISTS temp.notes"))) return;
+    this.#isInDoubt = true;
+  }
+
+  /** Without a transaction, as Sequelize does it. */
+  async #rebuild(): Promise<void> {
+    const { dice, world, isCalm, reach } = this.#stage;
+    const table = `x${dice.below(3)}`;
+    const spare = `spare${this.#client}`;
+    const step = async (sql: string) => (await this.#single(plain(sql)))?.sightings.at(-1);
+    for (const name of [table, spare]) if (!(await step(`CREATE TABLE IF NOT EXISTS ${name} (a, b)`))) return;
+    const copied = await step(`INSERT INTO ${spare} SELECT * FROM ${table}`);
+    if (copied === undefined) return;
+    if (!isCalm && dice.chance(0.3)) await world.sleep(2 * REBUILD_PAUSE_MS);
+    const dropped = await step(`DROP TABLE ${table}`);
+    if (dropped === undefined) return;
+    assert.ok(
+      [copied.base, copied.draft].includes(dropped.base),
+      `losesNoWrite: ${table} is dropped although its copy is old`,
+    );
+    if (await step(`ALTER TABLE ${spare} RENAME TO ${table}`))
+      reach("a table is rebuilt without a transaction");
   }
 
   /** Native SQLite does not get these, so any effect of theirs shows later. */
@@ -123,9 +171,9 @@ export class StreamUser {
   }
 
   /** For a request that native SQLite does not repeat. If a fault ends it, the stream is given up. */
-  async #unjudged(request: object): Promise<{ readonly is_autocommit?: boolean } | null> {
+  async #unjudged(request: Request): Promise<{ readonly is_autocommit?: boolean } | null> {
     const outcome = await this.#stream.pipeline(request).catch(asFailure);
-    if (!(outcome instanceof Failure)) return outcome[0];
+    if (!(outcome instanceof Failure)) return outcome[0]!;
     this.#stage.excuse(outcome, JSON.stringify(request));
     this.#isInDoubt = true;
     return null;

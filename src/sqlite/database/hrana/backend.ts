@@ -16,6 +16,9 @@ export interface Backend {
 export interface Query extends Arguments {
   readonly sql: string;
   readonly wantsRows: boolean;
+  /** These two are for `database.sqlite3`. A write always runs to its end. */
+  readonly stopsAtFirstRow?: boolean;
+  readonly hasOptionalArguments?: boolean;
 }
 
 /** Runs a transaction from its beginning to its end. An error instead of outcomes is about all of its statements. */

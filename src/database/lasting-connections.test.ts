@@ -1,0 +1,108 @@
+// `database.sqlite3` on simulated replicas: what a connection does after faults that a local file does not have.
+// test/orms/programs/sqlite3.js compares the rest with the package itself.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { promisify } from "node:util";
+import { onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
+import { sqlite3Of } from "./sqlite3/module.js";
+import { query } from "./sqlite3/pool.js";
+
+const TABLE = "CREATE TABLE t (a)";
+const INSERT = "INSERT INTO t VALUES (1)";
+const COPY = ["CREATE TABLE spare (a)", "INSERT INTO spare SELECT a FROM `t`;"];
+const COPY_BACK = ["DROP TABLE t", TABLE, "INSERT INTO t SELECT a FROM spare", "DROP TABLE spare"];
+const BUSY = { code: "SQLITE_BUSY", errno: 5 };
+
+function connect({ sessions }: SqlReplica, filename = "synod") {
+  const db = new (sqlite3Of(sessions).Database)(filename, () => {});
+  /** Resolves with the rows of the last. */
+  const run = async (...statements: string[]): Promise<unknown> => {
+    let rows: unknown;
+    for (const sql of statements) ({ rows } = await query(db, sql));
+    return rows;
+  };
+  return { db, run };
+}
+
+test("a connection outlasts a lost commit with its pragmas, and reports the loss of its temporary tables once", () =>
+  onCluster(async (one, other, cluster) => {
+    const { run } = connect(one);
+    await run(TABLE, "PRAGMA recursive_triggers = ON", "CREATE TEMP TABLE x (a)", "BEGIN", INSERT);
+    cluster.isolate(one.id);
+    await other.client.execute("INSERT INTO t VALUES (2)");
+    cluster.heal();
+    await assert.rejects(run("COMMIT"), BUSY);
+    await run("ROLLBACK", "PRAGMA foreign_keys = ON");
+    await assert.rejects(run(INSERT), /lost its temporary tables.*create them again/);
+    assert.deepEqual(await run("SELECT * FROM t, pragma_recursive_triggers, pragma_foreign_keys"), [
+      { a: 2, recursive_triggers: 1, foreign_keys: 1 },
+    ]);
+  }));
+
+test("if BEGIN gets no lock, the statements behind it fail instead of committing one by one", () =>
+  onCluster(async (one, _other, cluster) => {
+    const { run } = connect(one);
+    await run(TABLE);
+    cluster.isolate(one.id);
+    await run("BEGIN");
+    cluster.heal();
+    for (const sql of [INSERT, INSERT, "COMMIT"]) await assert.rejects(run(sql), BUSY);
+    assert.deepEqual(await run("SELECT * FROM t"), []);
+  }));
+
+test("an idle transaction frees the lock, and can be unwound by its savepoints; exclusive work may pause", () =>
+  onCluster(async (one, other, cluster) => {
+    const { run } = connect(one);
+    await run("SAVEPOINT a", TABLE, "SAVEPOINT b");
+    await other.client.execute(TABLE);
+    await run("ROLLBACK TO b", "RELEASE b");
+    for (const sql of [INSERT, "RELEASE a"]) await assert.rejects(run(sql), /idleTransactionMs/);
+    await one.exclusively(async () => {
+      await run("BEGIN", INSERT);
+      await cluster.sleep(2 * TIMEOUTS.idleTransactionMs);
+      await run("COMMIT", "BEGIN", INSERT);
+    });
+    assert.deepEqual(await other.client.rows("DELETE FROM t RETURNING a"), [[1n]]);
+  }));
+
+test("neither a refused COMMIT nor a script that fails before its own leaves a transaction open", () =>
+  onCluster(async (one, other) => {
+    const { db, run } = connect(one);
+    await run("PRAGMA foreign_keys = ON", TABLE);
+    await run("CREATE TABLE late (id PRIMARY KEY, up REFERENCES late DEFERRABLE INITIALLY DEFERRED)");
+    await assert.rejects(run("BEGIN", "INSERT INTO late VALUES (1, 2)", "COMMIT"), /FOREIGN KEY/);
+    await assert.rejects(promisify(db.exec.bind(db))(`BEGIN; ${INSERT}; ${TABLE}; COMMIT`), /already exists/);
+    await run(INSERT);
+    assert.deepEqual(await other.client.rows("SELECT * FROM t"), [[1n]]);
+  }));
+
+test("a rebuild without a transaction makes other writers wait, or else keeps the original", () =>
+  onCluster(async (one, other) => {
+    const { run } = connect(one);
+    await run(TABLE, INSERT, ...COPY);
+    await Promise.all([one.client.execute(INSERT), other.client.execute(INSERT), run(...COPY_BACK)]);
+    await run(...COPY);
+    await other.client.execute(INSERT);
+    await assert.rejects(run("SELECT 1", ...COPY_BACK), /t is not dropped.*drop spare/);
+    assert.deepEqual(await run("SELECT count(*) AS n FROM t"), [{ n: 4 }]);
+  }));
+
+test("interrupt() ends one waiting statement", () =>
+  onCluster(async (one, other, cluster) => {
+    const { db, run } = connect(one);
+    const holder = await other.client.begin();
+    const waiting = assert.rejects(run(TABLE), BUSY);
+    await cluster.sleep(10);
+    db.interrupt();
+    await Promise.all([waiting, holder.close()]);
+    await run(TABLE);
+  }));
+
+test("a private database and missing events are refused, and a bigint is stored", () =>
+  onCluster(async (one) => {
+    await assert.rejects(connect(one, ":memory:").run(TABLE), { code: "SQLITE_CANTOPEN" });
+    const { db } = connect(one);
+    assert.throws(() => db.on("change" as "open", () => {}), /no event change/);
+    assert.deepEqual((await query(db, "SELECT ? % 10 AS n", [2n ** 63n - 1n])).rows, [{ n: 7 }]);
+    await assert.rejects(query(db, "SELECT ?", [2n ** 63n]), RangeError);
+  }));

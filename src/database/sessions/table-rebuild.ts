@@ -1,0 +1,80 @@
+// Sequelize changes a column without a transaction: it creates a table, copies all rows, and drops the original. What
+// others write in between would be lost. So the connection keeps its turn from the copy on, while such steps follow.
+// Rule: if another connection has written all the same, the original is not dropped.
+import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { firstTokens, headOf, unquoted } from "../engine/sql-text.js";
+import type { StateId } from "../pages/blocks.js";
+import { kindOf } from "./statement-kind.js";
+
+/** How long other writers wait for the next step. */
+export const REBUILD_PAUSE_MS = 100;
+/** Enough to name each of SQLite's 2,000 columns twice. */
+const COPY_TOKENS = 10_000;
+const OF_TABLE = /^(?:CREATE|DROP|ALTER) TABLE$/;
+
+interface Copy {
+  readonly from: string;
+  readonly to: string;
+}
+
+export class TableRebuild {
+  #followsCreate = false;
+  #copy: Copy | null = null;
+  #hasOriginal = false;
+  #dropsOriginal = false;
+  /** What the last step has left. */
+  #state: StateId | null = null;
+  #isOvertaken = false;
+  /** Whether the latest statement is a step of a rebuild. */
+  isStep = false;
+
+  /** Call this before each statement. */
+  see(sql: string, isAutocommit: boolean): void {
+    this.isStep = false;
+    const kind = kindOf(sql);
+    if (kind === "read" || kind === "pragma") return;
+    const head = isAutocommit ? headOf(sql, 2) : "";
+    const copy = this.#followsCreate && head === "INSERT INTO" ? copyIn(sql) : null;
+    this.#followsCreate = head === "CREATE TABLE";
+    if (copy === null && !OF_TABLE.test(head)) this.#copy = null;
+    // Copying the rows back belongs to the same rebuild.
+    if (copy !== null && copy.from !== this.#copy?.to) {
+      this.#copy = copy;
+      this.#state = null;
+      this.#isOvertaken = false;
+      this.#hasOriginal = true;
+    }
+    this.isStep = this.#copy !== null;
+    this.#dropsOriginal =
+      this.#hasOriginal && head === "DROP TABLE" && nameOf(firstTokens(sql, 8).at(-1)!) === this.#copy?.from;
+  }
+
+  /** Throws if the step must not run on this state. */
+  beforeStep(base: StateId): void {
+    this.#isOvertaken ||= this.#state !== null && this.#state !== base;
+    if (!this.#dropsOriginal || !this.#isOvertaken) return;
+    const { from, to } = this.#copy!;
+    this.#copy = null;
+    throw new SqlError(
+      "SQLITE_ABORT",
+      `${from} is not dropped, because another connection has written since its rows were copied: drop ${to}, and run these steps again in one transaction`,
+    );
+  }
+
+  afterStep(state: StateId, hasSucceeded: boolean): void {
+    this.#state = state;
+    if (this.#dropsOriginal && hasSucceeded) this.#hasOriginal = false;
+  }
+}
+
+/** Null unless the INSERT takes all rows of a table. */
+function copyIn(sql: string): Copy | null {
+  const tokens = firstTokens(sql, COPY_TOKENS);
+  return tokens.at(-2)!.toUpperCase() === "FROM"
+    ? { from: nameOf(tokens.at(-1)!), to: nameOf(tokens[2]!) }
+    : null;
+}
+
+function nameOf(token: string): string {
+  return unquoted(token).toLowerCase();
+}

@@ -1,0 +1,51 @@
+// The calls of one `Database` and its statements. They run one at a time, and each ends with its callback.
+import type { EventEmitter } from "node:events";
+import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { LastingConnection } from "../sessions/lasting-connection.js";
+import { sqlite3ErrorOf } from "./values.js";
+
+export type Callback = (...results: never[]) => void;
+/** Resolves with what the callback gets after its null. */
+export type Work = (connection: LastingConnection) => unknown[] | Promise<unknown[]>;
+
+export class Calls {
+  readonly connection: LastingConnection;
+  /** The queue has no limit, because refusing one call of a queued transaction would commit the others. */
+  #last: Promise<void> = Promise.resolve();
+  /** What all calls get once the connection is closed. */
+  refusal: SqlError | null = null;
+
+  constructor(connection: LastingConnection) {
+    this.connection = connection;
+  }
+
+  add(caller: EventEmitter, callback: Callback | undefined, work: Work): void {
+    this.#last = this.#last.then(async () => {
+      const results = await this.#resultsOf(work);
+      // What a callback throws is an uncaught exception, and does not stop the queue.
+      queueMicrotask(() => {
+        if (callback !== undefined) Reflect.apply(callback, caller, results);
+        else if (results[0] !== null) caller.emit("error", results[0]);
+      });
+    });
+  }
+
+  /** Also waits for the calls that callbacks add meanwhile. */
+  async untilEmpty(): Promise<void> {
+    for (let last: unknown; last !== this.#last; await last) last = this.#last;
+  }
+
+  async #resultsOf(work: Work): Promise<unknown[]> {
+    try {
+      if (this.refusal !== null) throw this.refusal;
+      return [null, ...(await work(this.connection))];
+    } catch (error) {
+      return [error instanceof SqlError ? sqlite3ErrorOf(error) : error];
+    }
+  }
+}
+
+/** Removes the last argument if it is a function. */
+export function takeCallback(given: unknown[]): Callback | undefined {
+  return typeof given.at(-1) === "function" ? (given.pop() as Callback) : undefined;
+}

@@ -1,0 +1,76 @@
+// TypeORM 1 has no driver for `sqlite3`, so we stand in for Expo's SQLite, whose API is asynchronous too. TypeORM also
+// runs all transactions of SQLite on one connection, where concurrent ones would mix. Here each query runner has its own.
+import type { Sqlite3Database, Sqlite3Module } from "./api.js";
+import { Pool, query } from "./pool.js";
+
+/** What we use of TypeORM's. */
+interface QueryRunner {
+  readonly isTransactionActive: boolean;
+  connect(): Promise<object>;
+  release(): Promise<void>;
+}
+
+interface Driver {
+  queryRunner: QueryRunner | undefined;
+  createQueryRunner(): QueryRunner;
+}
+
+/**
+ * Makes a data source of TypeORM from its class `DataSource` and its options, without `type` and `database`. Each
+ * transaction has a connection of its own.
+ */
+export function typeormSource<Options, Source extends { readonly driver: object }>(
+  database: { readonly sqlite3: Sqlite3Module },
+  DataSource: new (options: Options) => Source,
+  options: Omit<NoInfer<Options>, "type" | "database" | "driver">,
+): Source {
+  const pool = new Pool(database);
+  // TypeORM uses this connection only to turn foreign keys on, which the pool does for all.
+  const openDatabaseAsync = async (): Promise<object> => ({
+    runAsync() {},
+    closeAsync: () => pool.closeIdle(),
+  });
+  const source = new DataSource({
+    ...options,
+    type: "expo",
+    database: "synod",
+    driver: { openDatabaseAsync },
+  } as Options);
+  const driver = source.driver as Driver;
+  const create = driver.createQueryRunner.bind(driver);
+  driver.createQueryRunner = () => {
+    driver.queryRunner = undefined;
+    return withOwnConnection(create(), pool);
+  };
+  return source;
+}
+
+function withOwnConnection(runner: QueryRunner, pool: Pool): QueryRunner {
+  const release = runner.release.bind(runner);
+  let connection: Sqlite3Database | null = null;
+  runner.connect = async () => {
+    connection ??= pool.take();
+    return expoConnectionOf(connection);
+  };
+  runner.release = () => {
+    // An open transaction must not reach the next runner. It ends when it has been idle.
+    if (connection !== null && !runner.isTransactionActive) {
+      pool.giveBack(connection);
+      connection = null;
+    }
+    return release();
+  };
+  return runner;
+}
+
+function expoConnectionOf(connection: Sqlite3Database): object {
+  return {
+    prepareAsync: (sql: string) => ({
+      async executeAsync(values?: unknown[]): Promise<object> {
+        const { rows, changes, lastID } = await query(connection, sql, values);
+        return { changes, lastInsertRowId: lastID, getAllAsync: () => rows };
+      },
+      finalizeAsync() {},
+    }),
+  };
+}

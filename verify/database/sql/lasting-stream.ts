@@ -1,0 +1,63 @@
+// A connection of `database.sqlite3` in the shape of a stream. It checks the promises on which ORMs count.
+import assert from "node:assert/strict";
+import type { LastingConnection } from "../../../src/database/sessions/lasting-connection.js";
+import { plainQuery } from "../../../src/database/threads/runner.js";
+import { Failure, type Query, type Rows } from "../../../src/sqlite/database/client-for-tests.js";
+import { SqlError } from "../../../src/sqlite/database/statements/sql-error.js";
+import { INTERRUPTED, type Server, type Stage } from "./stage.js";
+import type { Request, UsedStream } from "./stream-user.js";
+
+export class LastingStream implements UsedStream {
+  readonly isLasting = true;
+  readonly #stage: Stage;
+  readonly #server: Server;
+  readonly #connection: LastingConnection;
+
+  constructor(stage: Stage, server: Server) {
+    this.#stage = stage;
+    this.#server = server;
+    this.#connection = server.connect();
+  }
+
+  execute(query: Exclude<Query, string>): Promise<Rows> {
+    return this.#server.whileAlive(() => this.#execute(query));
+  }
+
+  pipeline(request: Request): Promise<object[]> {
+    const { session } = this.#connection;
+    return this.#server.whileAlive(async () => {
+      if (request.type === "close") session.close();
+      if (request.type === "execute") await this.#execute({ ...request.stmt, args: [] });
+      if (request.type === "describe")
+        await session.describe(request.sql).catch((error) => Promise.reject(new Failure(error)));
+      return [{ is_autocommit: session.isAutocommit }];
+    });
+  }
+
+  async #execute({ sql, args }: Exclude<Query, string>): Promise<Rows> {
+    const { dice, isCalm, reach } = this.#stage;
+    const connection = this.#connection;
+    const bound = Array.isArray(args) ? { positional: args } : { named: new Map(Object.entries(args)) };
+    const running = connection.execute({
+      ...plainQuery(sql),
+      ...bound,
+      wantsRows: true,
+      hasOptionalArguments: true,
+    });
+    const interrupts = !isCalm && dice.chance(0.03);
+    if (interrupts) connection.interrupt();
+    const outcome = await running;
+    const commits = /(?:COMMIT|RELEASE outer)$/.test(sql);
+    if (commits) assert.ok(connection.session.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
+    if (!(outcome instanceof SqlError)) return { ...outcome, columns: [] };
+    assert.doesNotMatch(
+      sql,
+      /(?:BEGIN|SAVEPOINT \w+|ROLLBACK)$/,
+      `keepsCount: ${sql} gives ${outcome.message}`,
+    );
+    if (commits) reach("a commit fails on a lasting connection");
+    if (commits && dice.chance(0.5)) await this.#execute({ sql: "ROLLBACK", args: [] });
+    const code = interrupts && outcome.code === "SQLITE_INTERRUPT" ? INTERRUPTED : outcome.code;
+    throw new Failure({ code, message: outcome.message });
+  }
+}
