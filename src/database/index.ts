@@ -20,3 +20,4 @@ export type {
 } from "./sqlite3/api.js";
 export { kyselyDialect } from "./sqlite3/kysely.js";
 export { typeormSource } from "./sqlite3/typeorm.js";
+export type { DatabaseWatchOptions } from "./watch-options.js";

@@ -8,7 +8,7 @@ import { DataDirectoryError, readStored, type StoredIdentity } from "../library/
 type Options = Omit<ReplicaOptions<never>, "machine">;
 
 /** With any of these, a missing `members` is a mistake, and each process would silently get a database of its own. */
-const OF_CLUSTERS = [
+export const OF_CLUSTERS = [
   "id",
   "members",
   "join",

@@ -5,7 +5,13 @@ import { resolve } from "node:path";
 import { checkKnown } from "../base/known-options.js";
 import { MAX_TIMER_MS } from "../base/timer-limit.js";
 import { type EmbeddedReplica, embed } from "../library/api/embed.js";
-import { checkReplica, type ReplicaOptions, startReplica } from "../library/create-replica.js";
+import {
+  type CheckedReplica,
+  checkReplica,
+  type OwnOptions,
+  type ReplicaOptions,
+  startReplica,
+} from "../library/create-replica.js";
 import { shown } from "../library/node/option-values.js";
 import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
 import type { ReplicaEvents } from "../library/replica/status.js";
@@ -13,6 +19,7 @@ import { facadeOf } from "../sqlite/database/facade.js";
 import { fetchOf } from "../sqlite/database/hrana/fetch.js";
 import type { DatabaseFetch } from "../sqlite/database/hrana/fetch-type.js";
 import { type DatabaseListener, type ListenOptions, wholeNumber } from "../sqlite/database/listen-options.js";
+import { IN_MEMORY, replicaInMemory } from "./in-memory.js";
 import { Listeners } from "./listeners.js";
 import { isLone, LONE_OPTIONS, platformCheckingMembers, refuseMember } from "./lone-replica.js";
 import { addSqlMetrics } from "./metrics.js";
@@ -22,18 +29,23 @@ import { pagesFolder } from "./pages/files/node-disk.js";
 import { nodePageMachine } from "./pages/node-machine.js";
 import { Pages } from "./pages/pages.js";
 import type { SessionTimeouts } from "./sessions/context.js";
+import { watch } from "./sessions/live-query.js";
 import { prismaMigrator } from "./sessions/prisma-migrator.js";
 import { MOST_OWN_STREAMS, Sessions } from "./sessions/sessions.js";
 import type { Sqlite3Module } from "./sqlite3/api.js";
 import { sqlite3Of } from "./sqlite3/module.js";
 import { nodeInspector, nodeThreads } from "./threads/node-threads.js";
+import { checkWatch, type DatabaseWatchOptions } from "./watch-options.js";
 
 /**
  * Those of `createReplica`, without `machine`. Without `id`, `members`, `join` and `discover`, the database has one
  * replica, and opens no port. `restore` also takes any SQLite file, and the backups of `synod/sqlite`.
  */
 export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" | "storage"> {
-  /** A directory for this replica alone. Created if it does not exist. */
+  /**
+   * A directory for this replica alone. Created if it does not exist. With `":memory:"`, each call gives a new database
+   * without files, for tests.
+   */
   readonly dataDir: string;
   /** Milliseconds that a writer waits for the others, before it fails with `SQLITE_BUSY`. Default: 15,000. */
   readonly busyTimeoutMs?: number | undefined;
@@ -84,6 +96,15 @@ export interface ReplicatedDatabase
    */
   applyPrismaMigrations(folder: string | { readonly href: string }): Promise<string[]>;
   /**
+   * The results of `query`: one now, and one after each commit on any replica that may have changed one of `tables`.
+   * It runs only while you wait for the next result, so you may miss states, but never the latest one. The same result
+   * can come twice. It waits out a loss of the majority, throws any other error of `query`, and ends with `close`.
+   */
+  watch<Result>(
+    query: () => Result | PromiseLike<Result>,
+    options?: DatabaseWatchOptions,
+  ): AsyncIterableIterator<Result>;
+  /**
    * Serves the database on a port too. Another call with the same options gives the same listener. Rejects with a
    * `TypeError` if an option is invalid.
    */
@@ -126,6 +147,7 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     statementTimeoutMs: wholeNumber("statementTimeoutMs", statementTimeoutMs, MAX_TIMER_MS),
     slowStatementMs: wholeNumber("slowStatementMs", slowStatementMs, MAX_TIMER_MS),
   };
+  if (rest.dataDir === IN_MEMORY) return start(rest, timeouts).database;
   return openOnce(rest, () => start(rest, timeouts));
 }
 
@@ -135,24 +157,17 @@ function start(
 ): Opened<ReplicatedDatabase> {
   const isAlone = isLone(options);
   const closing = new AbortController();
-  const machine = nodePageMachine(nodeInspector(closing.signal));
+  const isInMemory = options.dataDir === IN_MEMORY;
+  const own = { moreAlarms: (): Set<string> => sessions.context.alarms };
   const started = startReplica(
-    checkReplica<Entry, boolean, never, never>(
-      {
-        waitsForLock: true,
-        checksReplay: true,
-        moreAlarms: (): Set<string> => sessions.context.alarms,
-        platform: platformCheckingMembers(options),
-      },
-      { ...options, ...(isAlone && LONE_OPTIONS), machine },
-    ),
+    isInMemory ? replicaInMemory(own, options) : replicaOnDisk(own, options, closing.signal),
   );
   const { replica } = started;
   const pages = new Pages(replica);
   const sessions = new Sessions(
     replica,
     pages,
-    nodeThreads(pages, pagesFolder(resolve(options.dataDir))),
+    nodeThreads(pages, isInMemory ? null : pagesFolder(resolve(options.dataDir))),
     timeouts,
   );
   const { logger, metrics } = options;
@@ -168,7 +183,7 @@ function start(
     const found = embedded.status();
     return { ...found, alarms: [...found.alarms, ...sessions.context.alarms] };
   };
-  const database = facadeOf(
+  const facade = facadeOf(
     { ...embedded, status, addMember: isAlone ? refuseMember : embedded.addMember },
     {
       backend: sessions.backend("program"),
@@ -184,8 +199,23 @@ function start(
       },
     },
   );
-  return {
-    database: Object.assign(database, { sqlite3: sqlite3Of(sessions) }),
-    isOpen: () => replica.isOpen && !replica.isClosing,
-  };
+  const database = Object.assign(facade, {
+    sqlite3: sqlite3Of(sessions),
+    watch<T>(query: () => T | PromiseLike<T>, given: DatabaseWatchOptions = {}) {
+      checkWatch(query, given);
+      return watch(sessions.context, query, given.tables ?? null, given.signal);
+    },
+  });
+  return { database, isOpen: () => replica.isOpen && !replica.isClosing };
+}
+
+function replicaOnDisk(
+  own: OwnOptions,
+  options: Omit<ReplicaOptions<never>, "machine">,
+  closing: AbortSignal,
+): CheckedReplica<Entry, boolean, never, never> {
+  return checkReplica(
+    { ...own, waitsForLock: true, checksReplay: true, platform: platformCheckingMembers(options) },
+    { ...options, ...(isLone(options) && LONE_OPTIONS), machine: nodePageMachine(nodeInspector(closing)) },
+  );
 }

@@ -235,6 +235,8 @@ interface OwnProgramOptions {
   readonly checksReplay?: boolean;
   /** Waits a while for a predecessor to free the data directory. A server would be refused for its ports anyway. */
   readonly waitsForLock?: boolean;
+  /** There can be no other replica, so this one need not listen for a leader before it runs itself. */
+  readonly leadsAtOnce?: boolean;
   /** Those of the product that uses the replica, for its metrics. */
   readonly moreAlarms?: () => Iterable<string>;
 }
@@ -365,7 +367,8 @@ export function startReplica<Command, Result, Query, Answer>(
     }),
     clock,
     randomHex,
-    makeCore: (core) => new Paxos(core),
+    makeCore: (core) =>
+      new Paxos(checked.own.leadsAtOnce ? { ...core, now: core.now - checked.electionMs / 2 } : core),
     heartbeatMs: checked.heartbeatMs,
     electionMs: checked.electionMs,
     requestTimeoutMs: checked.requestTimeoutMs,

@@ -232,6 +232,27 @@ const SQL_BUGS: readonly Mutant[] = [
     find: 'if (schema === "main")',
     replace: 'if (schema === "main" && !isIndirect)',
   },
+  {
+    name: "pages watch late",
+    what: "a live query takes a commit during its run as seen",
+    file: "src/database/sessions/live-query.ts",
+    find: "seen = version;",
+    replace: "seen = replica.isReadable ? pages.current.version : version;",
+  },
+  {
+    name: "pages watch view",
+    what: "a live query waits for an entry that names its view",
+    file: "src/database/sessions/live-query.ts",
+    find: "areOrdinary ? named : null",
+    replace: "named",
+  },
+  {
+    name: "pages watch snapshot",
+    what: "a live query does not run after an installed snapshot",
+    file: `${PAGES}/state/table-changes.ts`,
+    find: "this.ofSchema = firstVersion;",
+    replace: "this.ofSchema = 1;",
+  },
 ];
 
 export const PAGE_MUTANTS: readonly Mutant[] = [

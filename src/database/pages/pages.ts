@@ -9,6 +9,7 @@ import { type PageReplica, storeOf } from "./machine.js";
 import { commit, discardAbandoned, type Outcome, type Proposal } from "./proposing/commit.js";
 import { answerAboutRoom } from "./proposing/room.js";
 import type { SharedFile } from "./sharing/link.js";
+import type { TableChanges } from "./state/table-changes.js";
 import type { PageStore } from "./store.js";
 
 export class Pages implements BlockSource, ScratchDisk {
@@ -31,6 +32,11 @@ export class Pages implements BlockSource, ScratchDisk {
   /** The state that this replica has applied, without a pin. Throws like a local read. */
   get current(): Snapshot {
     return this.#replica.withState(() => this.#store.state.current);
+  }
+
+  /** Only while the replica is readable. */
+  get changes(): TableChanges {
+    return this.#store.state.changes;
   }
 
   /** Like `current`, but its blocks can be read until `release`. */

@@ -24,7 +24,7 @@ export interface PageSizes {
 }
 
 export const PAGE_SIZES: PageSizes = {
-  memoryBytes: 8 << 20,
+  memoryBytes: 2 << 20,
   pieceBytes: 1 << 20,
   pieceBlocks: 1024,
   saveBytes: 8 << 20,

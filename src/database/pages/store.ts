@@ -1,5 +1,7 @@
 // The durable side of the page machine: it opens, saves and replaces the state, and turns damage into `StateCorrupt`.
 // A state that has been replaced stays open for as long as a snapshot of it is pinned.
+
+import { formatSize } from "../../base/byte-size.js";
 import type { CancelSignal } from "../../base/cancel.js";
 import { noSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
@@ -200,7 +202,13 @@ export class PageStore implements DurableState {
     }
   }
 
-  checkSnapshot(chunks: AsyncIterable<Uint8Array>, signal: CancelSignal): Promise<void> {
+  async checkSnapshot(chunks: AsyncIterable<Uint8Array>, signal: CancelSignal): Promise<void> {
+    // Filling the disk would stop the log too.
+    const missing = this.state.current.size + this.sizes.spareBytes - this.room();
+    if (missing > 0)
+      throw new Error(
+        `checking it takes a copy of the database in the data directory: free ${formatSize(missing)} on that disk`,
+      );
     return checkContent(chunks, this.disk, this.sizes, this.#options.inspector, signal);
   }
 

@@ -28,6 +28,8 @@ export class Context implements GateAccess {
   readonly alarms = new Set<string>();
   /** Stands for the work that the program has given to `exclusively`, while that runs. */
   exclusiveWork: symbol | null = null;
+  /** Counts the reads that have failed because this replica could not catch up. */
+  unconfirmedReads = 0;
   #streams = 0;
 
   constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {
@@ -61,8 +63,13 @@ export class Context implements GateAccess {
 
   /** Pins a state that has all that was committed before the call. */
   async pinLatest(): Promise<Snapshot> {
-    await this.catchUp();
-    return this.pages.pin();
+    try {
+      await this.catchUp();
+      return this.pages.pin();
+    } catch (error) {
+      this.unconfirmedReads += 1;
+      throw error;
+    }
   }
 
   newStream(): number {

@@ -23,12 +23,12 @@ function startWorker(job: Job): Worker {
     env: {},
     workerData: { module: sqliteModule(), job },
     transferList: job.kind === "serve" ? [job.link.port] : [],
-    resourceLimits: { maxYoungGenerationSizeMb: 12 },
+    resourceLimits: { maxYoungGenerationSizeMb: 6 },
   });
 }
 
-/** Scratch files go into `folder`. */
-export function nodeThreads(pages: Pages, folder: string): ThreadPlatform {
+/** `folder` has the pages, and gets the scratch files. It is null for a database in memory. */
+export function nodeThreads(pages: Pages, folder: string | null): ThreadPlatform {
   return {
     cores: availableParallelism(),
     inPlaceHost: () => ({

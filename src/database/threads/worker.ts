@@ -3,6 +3,7 @@ import { dirname } from "node:path";
 import { parentPort, workerData } from "node:worker_threads";
 import { type Inspection, inspect } from "../engine/inspection.js";
 import type { WasmModule } from "../engine/wasm.js";
+import { MemoryFolder } from "../pages/files/memory-folder.js";
 import { nodeScratchDisk } from "../pages/files/node-disk.js";
 import { openPlainFile } from "../pages/files/plain-file.js";
 import { WorkerBlocks } from "../pages/sharing/worker-blocks.js";
@@ -16,15 +17,16 @@ export type Job =
   | {
       readonly kind: "serve";
       readonly link: ConstructorParameters<typeof WorkerBlocks>[0];
-      readonly folder: string;
+      readonly folder: string | null;
       readonly signals: Int32Array;
     }
   | { readonly kind: Inspection; readonly path: string };
 
 const { module, job } = workerData as { module: WasmModule; job: Job };
 if (job.kind === "serve") {
-  const blocks = new WorkerBlocks(job.link);
-  const host = { ...NODE_HOST, module, blocks, disk: nodeScratchDisk(job.folder), sizes: PAGE_SIZES };
+  const blocks = new WorkerBlocks(job.link, job.folder !== null);
+  const disk = job.folder === null ? new MemoryFolder() : nodeScratchDisk(job.folder);
+  const host = { ...NODE_HOST, module, blocks, disk, sizes: PAGE_SIZES };
   const runner = new Runner(host, new Signals(job.signals));
   parentPort!.on("message", (message: Request | Notice) => {
     const reply = runner.answer(message);

@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { Topic } from "../../../src/library/replica/calls/questions.js";
 import { encodeLockRequest, Wish } from "../../../src/sqlite/database/sessions/lock-keeper.js";
@@ -11,6 +12,7 @@ import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
 import { Client, statementsIn } from "./client.js";
 import { NativeConnection } from "./native.js";
 import type { Stage } from "./stage.js";
+import { WATCHED_VIEW } from "./watchers.js";
 
 const CLIENTS = 5;
 const FAULTS = 4;
@@ -20,19 +22,49 @@ export function run(stage: Stage): Promise<void> {
   const clients = Array.from({ length: CLIENTS }, (_, number) => new Client(stage, number));
   const actOnce = (): Promise<unknown> => Promise.all(clients.map((client) => actSomewhere(stage, client)));
   return world.run(async () => {
-    assert.ok(await clients[0]!.batch(servers.get(1)!.client, statementsIn(statements.firstScript()), true));
+    const first = statementsIn(`${statements.firstScript()}; ${WATCHED_VIEW}`);
+    assert.ok(await clients[0]!.batch(servers.get(1)!.client, first, true));
+    stage.watchers.begin();
     await actOnce();
     await disturbed(stage, clients);
     await untilMended(world, reach);
+    if (stage.dice.chance(0.3)) await leaveBehind(stage, clients[0]!);
     // A question about the lock may have got lost, and is asked again only when it expires.
     await world.sleep(world.life(1).replica.options.requestTimeoutMs);
     stage.isCalm = true;
+    await writeForWatchers(stage, clients[0]!);
     await actOnce();
     // What a replica no longer needs goes with its next save.
     assert.ok(await clients[0]!.batch(servers.get(1)!.client, statementsIn("CREATE TABLE last (a)"), true));
     await untilMended(world, reach);
     judge(stage);
   });
+}
+
+/** One replica learns of the last commits only from a snapshot. */
+async function leaveBehind({ world, servers, reach }: Stage, client: Client): Promise<void> {
+  const leader = world.leader || 1;
+  world.isolate((leader % world.ids.length) + 1);
+  for (const letter of "xyz") {
+    const sql = `REPLACE INTO bulk SELECT i, printf('%.*c', 5000, '${letter}') FROM ${numbers(8)}`;
+    await client.batch(servers.get(leader)!.client, statementsIn(sql), true);
+    await world.sleep(400);
+  }
+  world.heal();
+  await untilMended(world, reach);
+}
+
+/** Few commits at a time, because a later one would hide that a watch has missed an earlier one. */
+async function writeForWatchers(
+  { dice, world, servers, statements, watchers }: Stage,
+  client: Client,
+): Promise<void> {
+  await watchers.check();
+  for (let round = 0; round < 4; round += 1) {
+    for (let i = 0; i < 3; i += 1)
+      await client.batch(servers.get(dice.pick(world.ids))!.client, [statements.write()], true);
+    await watchers.check();
+  }
 }
 
 async function actSomewhere({ world, dice, servers }: Stage, client: Client): Promise<void> {

@@ -17,6 +17,7 @@ import { tinySizes } from "../tiny-sizes.js";
 import { History } from "./history.js";
 import { type Situation, SQL_SITUATIONS } from "./situations.js";
 import { Statements } from "./statements.js";
+import { Watchers } from "./watchers.js";
 
 /** The code of a call whose process has ended. */
 export const CRASHED = "CRASHED";
@@ -55,6 +56,7 @@ export class Stage {
   readonly faults: Faults;
   readonly history: History;
   readonly statements: Statements;
+  readonly watchers: Watchers = new Watchers(this);
   readonly servers = new Map<number, Server>();
   /** Beside exclusive work no statement has a time limit, so a run has either that or endless ones. */
   readonly hasMigrators: boolean;
@@ -108,8 +110,10 @@ export class Stage {
     });
     const clientOf = (service: Pick<HranaService, "answer">): TestClient =>
       new TestClient((path, body, gone) => whileAlive(life, () => service.answer("POST", path, body, gone)));
+    const client = clientOf(new HranaService(sessions.backend("program"), LIMITS));
+    this.watchers.addTo(life, sessions.context, client);
     return {
-      client: clientOf(new HranaService(sessions.backend("program"), LIMITS)),
+      client,
       exclusively: (work) => whileAlive(life, () => sessions.exclusively((shared) => work(clientOf(shared)))),
       connect: () => sessions.connect({}),
       whileAlive: (call) => whileAlive(life, call),

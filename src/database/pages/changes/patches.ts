@@ -50,11 +50,11 @@ function nextDifference(old: Int32Array, now: Int32Array, from: number): number 
   return at;
 }
 
-/** Returns the new blocks, in memory of their own. Their numbers must ascend from above `after`. */
+/** Returns the new blocks, by patching what `copyOf` returns. Their numbers must ascend from above `after`. */
 export function applyPatches(
   patches: Uint8Array,
   after: number,
-  baseOf: (block: number) => Uint8Array,
+  copyOf: (block: number) => Uint8Array,
 ): Block[] {
   const reader = new ByteReader(patches);
   const blocks: Block[] = [];
@@ -63,7 +63,7 @@ export function applyPatches(
     const sum = reader.u32();
     if (number <= (blocks.at(-1)?.number ?? after))
       throw new MalformedEntry(`block ${number} is out of order`);
-    const bytes = new Uint8Array(baseOf(number));
+    const bytes = copyOf(number);
     for (let range = reader.bytes(); range.length > 0; range = reader.bytes()) {
       const offset = reader.varint();
       if (offset + range.length > BLOCK_BYTES) throw new MalformedEntry(`a range exceeds block ${number}`);

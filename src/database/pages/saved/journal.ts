@@ -27,6 +27,9 @@ export class Journal implements BlockHolder, Tally {
   /** Where the first blocks are in the file. The others are in `#unwritten`. */
   readonly #positions: number[] = [];
   readonly #unwritten: Uint8Array[] = [];
+  /** The memory of blocks that have been written. The garbage collector would free it far too late. */
+  readonly #spare: Uint8Array[] = [];
+  #group = new Uint8Array(0);
   #file: StoredFile | null = null;
   #end = 0;
   total = 0;
@@ -69,6 +72,11 @@ export class Journal implements BlockHolder, Tally {
     assert(number > this.last, "the blocks of a journal ascend");
     this.#list(number, sum);
     this.#unwritten.push(bytes);
+  }
+
+  /** Memory for a further block, if it has any. Only for a journal whose blocks nobody else holds. */
+  takeSpare(): Uint8Array | undefined {
+    return this.#spare.pop();
   }
 
   #list(number: number, sum: number): void {
@@ -120,7 +128,9 @@ export class Journal implements BlockHolder, Tally {
     while (this.#positions.length < blocks) {
       const first = this.#positions.length;
       const count = Math.min(blocks - first, groupBlocks, MOST_IN_GROUP);
-      const group = new Uint8Array((1 + count) * BLOCK_BYTES);
+      const length = (1 + count) * BLOCK_BYTES;
+      if (this.#group.length < length) this.#group = new Uint8Array(length);
+      const group = this.#group.subarray(0, length).fill(0, 0, BLOCK_BYTES);
       setU32(group, 0, count);
       for (let i = 0; i < count; i += 1) {
         const at = COUNT_BYTES + i * INDEX_ENTRY_BYTES;
@@ -129,7 +139,7 @@ export class Journal implements BlockHolder, Tally {
         group.set(this.#unwritten[i]!, (1 + i) * BLOCK_BYTES);
       }
       await file.write(this.#end, group);
-      this.#unwritten.splice(0, count);
+      this.#spare.push(...this.#unwritten.splice(0, count));
       this.#placeGroup(count);
     }
     await file.sync();

@@ -13,18 +13,19 @@ const READ_AHEAD = 32;
 
 interface Attachment {
   readonly memory: TableMemory;
-  readonly descriptor: number;
-  readonly file: ReadableFile;
+  readonly file: (ReadableFile & { readonly descriptor: number }) | null;
 }
 
 export class WorkerBlocks implements BlockSource {
   readonly #link: BlockLink;
+  readonly #isOnDisk: boolean;
   readonly #buffer = new Uint8Array(BLOCK_BYTES);
   #attached: Attachment | null = null;
   /** The blocks of the last reply. */
   #fetched = { version: 0, first: 0, count: 0, bytes: new Uint8Array(0) };
 
-  constructor(link: BlockLink) {
+  constructor(link: BlockLink, isOnDisk = true) {
+    this.#isOnDisk = isOnDisk;
     this.#link = link;
   }
 
@@ -51,15 +52,16 @@ export class WorkerBlocks implements BlockSource {
   #attach(): Attachment | null {
     if (this.#attached !== null) {
       if (!isRetired(this.#attached.memory)) return this.#attached;
-      closeSync(this.#attached.descriptor);
+      if (this.#attached.file !== null) closeSync(this.#attached.file.descriptor);
       this.#attached = null;
     }
     const reply = this.#ask({ kind: "file" });
     assert(reply.kind === "file", "the reply has the file");
     const { path, memory } = reply.file;
     try {
-      const descriptor = openSync(path, "r");
-      this.#attached = { memory, descriptor, file: readableFile(path, descriptor) };
+      const descriptor = this.#isOnDisk ? openSync(path, "r") : null;
+      const file = descriptor === null ? null : { ...readableFile(path, descriptor), descriptor };
+      this.#attached = { memory, file };
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
     }

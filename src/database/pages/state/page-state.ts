@@ -15,6 +15,7 @@ import { type Summary, termOf } from "../saved/summary.js";
 import type { PageSizes } from "../sizes.js";
 import { Pins, type Purpose } from "./pins.js";
 import { SharedTable } from "./shared-table.js";
+import { TableChanges } from "./table-changes.js";
 import { Unsaved } from "./unsaved.js";
 
 /** The whole state at one moment, which stays readable until `release`. */
@@ -30,6 +31,7 @@ export class PageState {
   readonly saved: SavedFile;
   readonly pins: Pins;
   readonly table: SharedTable;
+  readonly changes: TableChanges;
   readonly #sizes: PageSizes;
   readonly #unsaved = new Unsaved();
   readonly #captures = new Set<Capture>();
@@ -48,6 +50,7 @@ export class PageState {
     this.#sizes = sizes;
     this.pins = new Pins(saved.generation.disk, sizes);
     this.table = new SharedTable(version, saved.blocks, (block) => saved.sumOf(block), sizes.sharedBlocks);
+    this.changes = new TableChanges(version);
     this.summary = saved.head.summary;
     this.current = { id: this.summary.id, size: this.summary.size, version };
     this.#staged = staged;
@@ -66,7 +69,11 @@ export class PageState {
     if (entry.base !== id) return false;
     if (entry.number > 0 && (staged?.id !== entry.id || staged.pieces !== entry.number)) return false;
     const earlier = entry.number > 0 ? this.#staged : null;
-    const blocks = applyPatches(entry.patches, earlier?.last ?? -1, (block) => this.#readNewest(block));
+    const blocks = applyPatches(entry.patches, earlier?.last ?? -1, (block) => {
+      const copy = earlier?.takeSpare() ?? new Uint8Array(BLOCK_BYTES);
+      copy.set(this.#readNewest(block));
+      return copy;
+    });
     if ((blocks.at(-1)?.number ?? 0) >= MOST_BLOCKS) throw new MalformedEntry("the file would be too large");
     if (entry.kind === "piece") this.#stage(entry, earlier, blocks);
     else this.#commit(entry, earlier, blocks);
@@ -91,7 +98,7 @@ export class PageState {
   }
 
   /** Rule 6: the earlier pieces become visible where they are, and those of any other transaction are discarded. */
-  #commit({ id, size }: CommitEntry, earlier: Journal | null, blocks: readonly Block[]): void {
+  #commit({ id, size, tables }: CommitEntry, earlier: Journal | null, blocks: readonly Block[]): void {
     const before = blockCount(this.current.size);
     const after = blockCount(size);
     checkCoverage(before, after, earlier, blocks);
@@ -115,6 +122,7 @@ export class PageState {
     this.summary = { id, size, total, staged: null };
     this.#staged = null;
     this.current = { id, size, version };
+    this.changes.note(version, tables);
   }
 
   pin(purpose: Purpose): Snapshot {

@@ -88,7 +88,7 @@ export function isRetired({ saved }: TableMemory): boolean {
 /** A worker's side. Fills `into`, or returns false if the main thread must be asked, which also judges any damage. */
 export function readShared(
   memory: TableMemory,
-  file: ReadableFile,
+  file: ReadableFile | null,
   { version }: Snapshot,
   block: number,
   into: Uint8Array,
@@ -97,7 +97,7 @@ export function readShared(
   const changedAt = Atomics.load(memory.changedAt, block);
   if (changedAt > version) return false;
   const sum = Atomics.load(memory.sums, block);
-  const isSaved = changedAt <= Atomics.load(memory.saved, 0);
+  const isSaved = file !== null && changedAt <= Atomics.load(memory.saved, 0);
   const isRead = readCached(memory, block, into) || (isSaved && readSaved(file, block, into));
   const isUnchanged = Atomics.load(memory.changedAt, block) === changedAt && !isRetired(memory);
   return isRead && isUnchanged && crc32(into) === sum;

@@ -87,8 +87,9 @@ async function receiveStaged(
   while (journal.blocks < staged.blocks) {
     const record = await reader.take(NUMBER_BYTES + BLOCK_BYTES);
     const number = u32At(record, 0);
-    const bytes = record.subarray(NUMBER_BYTES);
-    if (bytes.length < BLOCK_BYTES || number <= journal.last) throw inconsistent();
+    if (record.length < NUMBER_BYTES + BLOCK_BYTES || number <= journal.last) throw inconsistent();
+    const bytes = journal.takeSpare() ?? new Uint8Array(BLOCK_BYTES);
+    bytes.set(record.subarray(NUMBER_BYTES));
     journal.add({ number, sum: crc32(bytes), bytes });
     if (journal.unwrittenBytes >= sizes.saveBytes) await saved.writeJournal(journal, journal.blocks);
   }

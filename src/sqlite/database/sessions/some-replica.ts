@@ -16,6 +16,8 @@ export interface SomeReplica
     | "clock"
     | "explain"
     | "hasMachine"
+    | "failure"
+    | "isClosing"
     | "isOpen"
     | "isReadable"
     | "isTimeReady"
