@@ -168,6 +168,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./serve/serve-command.js")).serveCommand(),
   },
   {
+    name: "sql",
+    description: "Runs SQL on a replicated database or its backup, or serves such a database",
+    programFlags: [],
+    load: async () => (await import("./sql/sql-command.js")).sqlCommand(),
+  },
+  {
     name: "dev",
     description: "Runs a cluster on this machine, one process per member (`npm start` runs this)",
     programFlags: [],

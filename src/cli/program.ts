@@ -23,7 +23,8 @@ export async function buildProgram(args: readonly string[]): Promise<Command> {
   }
   quieten(program);
   program.hook("preAction", async (_, command) => {
-    if (command.name() !== "serve") warnOfMisspelledVariables();
+    // The shell for SQL is often used where its server's variables are set, and reads none of the client's.
+    if (!/^synod (?:serve|sql)\b/.test(pathOf(command))) warnOfMisspelledVariables();
     refuseOtherFlags(program, programFlagsOf(command));
     await applyClientFlags(program);
   });

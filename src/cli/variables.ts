@@ -23,6 +23,10 @@ export const CLIENT_SETTINGS: readonly string[] = [
   "keepalive-time",
   "keepalive-timeout",
   "max-recv-bytes",
+  // Those of `synod sql`.
+  "token",
+  "token-file",
+  "history-file",
 ];
 
 export function variableName(prefix: Prefix, setting: string): string {

@@ -78,6 +78,7 @@ export const LAYOUT: Layout = {
     "ffi-rs": "src/cli",
     pino: "src/cli",
     "pino-pretty": "src/cli",
+    "string-width": "src/cli",
     yaml: "src/cli",
     "prom-client": "src/server/etcd",
     "drizzle-orm": "src/drizzle",

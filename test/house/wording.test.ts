@@ -84,7 +84,8 @@ test("the server and its commands call no member a replica or a node", () => {
     // What older releases send.
     "^replica \\d+ refuses replica",
   ];
-  assert.deepEqual(linesWith(/\breplicas?\b/, sourcesIn("server", "cli"), right), []);
+  const ofServer = sourcesIn("server", "cli").filter((path) => !path.startsWith("src/cli/sql/"));
+  assert.deepEqual(linesWith(/\breplicas?\b/, ofServer, right), []);
   // These commands also read the directories of objects.
   const paths = sourcesIn("server", "cli").filter((path) => !/^src\/cli\/(offline|snapshot)\//.test(path));
   assert.deepEqual(linesWith(/\b(a|the|this|another|other|all|every|each|no) nodes?\b/, paths, []), []);

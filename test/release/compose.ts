@@ -1,39 +1,53 @@
-// Runs the services of deploy/compose.yaml, as Compose itself reads them, from the image of deploy/Dockerfile.
+// Runs the services of the Compose files in deploy/, as Compose itself reads them, from our image.
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { run } from "../support/process.js";
 import { Container, Network, newVolume } from "./support/containers.js";
-import { buildImage } from "./support/image.js";
+import { buildImage, type Image } from "./support/image.js";
 import { outputOf, tool, UNPACKED } from "./support/release.js";
 
 interface Service {
   readonly build: { readonly context: string; readonly dockerfile: string };
+  readonly command?: readonly string[] | null;
   readonly hostname: string;
   readonly environment: Record<string, string>;
   readonly volumes: readonly { readonly source: string; readonly target: string }[];
   readonly mem_limit: string;
 }
 
-const CONFIG = ["-f", join(UNPACKED, "deploy/compose.yaml"), "config", "--format", "json"];
+const configOf = (file: string): string[] => [
+  "-f",
+  join(UNPACKED, "deploy", file),
+  "config",
+  "--format",
+  "json",
+];
 
 test("Compose refuses to start without a secret", async () => {
-  const { status, stderr } = await run(tool("docker-compose"), CONFIG, { env: { SYNOD_PEER_SECRET: "" } });
+  const { status, stderr } = await run(tool("docker-compose"), configOf("compose.yaml"), {
+    env: { SYNOD_PEER_SECRET: "" },
+  });
   assert.notEqual(status, 0);
   assert.match(stderr, /SYNOD_PEER_SECRET.*at least 16 characters/);
 });
 
-test("three containers form a cluster, and it survives new containers with other addresses", async () => {
-  const env = { SYNOD_PEER_SECRET: "a secret that is long enough" };
-  const { services } = JSON.parse(await outputOf(tool("docker-compose"), CONFIG, { env })) as {
+let built: Promise<[Image, Network]> | undefined;
+
+async function composed(file: string) {
+  const env = {
+    SYNOD_PEER_SECRET: "a secret that is long enough",
+    SYNOD_TOKEN: "a-token-that-is-long-enough",
+  };
+  const { services } = JSON.parse(await outputOf(tool("docker-compose"), configOf(file), { env })) as {
     services: Record<string, Service>;
   };
-  const [image, network] = await Promise.all([buildImage(), Network.create()]);
+  built ??= Promise.all([buildImage(), Network.create()]);
+  const [image, network] = await built;
   assert.doesNotMatch(image.user, /^(?:0|root)\b/);
   const volumes = new Map<string, string>();
-  for (const { build, environment, volumes: mounted } of Object.values(services)) {
-    assert.equal(environment.SYNOD_AUTO_COMPACTION_RETENTION, "1h");
+  for (const { build, volumes: mounted } of Object.values(services)) {
     assert.ok(build.context === UNPACKED && existsSync(join(build.context, build.dockerfile)));
     for (const { source, target } of mounted) volumes.set(source, newVolume(image, target));
   }
@@ -43,13 +57,14 @@ test("three containers form a cluster, and it survives new containers with other
     for (const name of Object.keys(services)) names.push([await network.newAddress(), name]);
     network.setNames(names);
     return names.map(([address, name]) => () => {
-      const { hostname, environment, mem_limit, volumes: mounted } = services[name]!;
+      const { command, hostname, environment, mem_limit, volumes: mounted } = services[name]!;
       const mounts = mounted.map(({ source, target }) => ({ source: volumes.get(source)!, target }));
       return new Container(network, {
         image,
         address,
         hostname,
         mounts,
+        ...(command && { args: command }),
         env: environment,
         memoryLimit: Number(mem_limit),
       });
@@ -60,6 +75,26 @@ test("three containers form a cluster, and it survives new containers with other
       members.map(async (member) => assert.equal(await member.stop(), 0, member.running.output)),
     );
   };
+  return { services, image, up, down };
+}
+
+test("three containers serve a database, which survives new containers with other addresses", async () => {
+  const { image, up, down } = await composed("compose-sql.yaml");
+  for (const visits of [1, 2]) {
+    const replicas = (await up()).map((create) => create());
+    await Promise.all(replicas.map(({ running }) => running.line("ready")));
+    await replicas[0]!.exec(...image.healthCheck).succeeded();
+    const sql = "CREATE TABLE IF NOT EXISTS visits (at); INSERT INTO visits DEFAULT VALUES RETURNING rowid";
+    const shell = replicas[0]!.exec("synod", "sql", "--csv", `http://sql-${visits + 1}:8080`, sql);
+    assert.equal(await shell.succeeded(), `rowid\n${visits}`);
+    await down(replicas);
+  }
+});
+
+test("three containers form a cluster, and it survives new containers with other addresses", async () => {
+  const { services, image, up, down } = await composed("compose.yaml");
+  for (const { environment } of Object.values(services))
+    assert.equal(environment.SYNOD_AUTO_COMPACTION_RETENTION, "1h");
   const synod = (member: Container, ...args: string[]) =>
     member.exec("synod", "--command-timeout=60s", ...args).succeeded();
 

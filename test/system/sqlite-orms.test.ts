@@ -103,6 +103,8 @@ test("docs/sqlite.md can be followed: from a file to three processes, through a 
   await launch(IDS);
   assert.match(await follow("sign-in"), /"name":"Ada"/);
 
+  assert.match(await follow("synod sql"), /Ada +\| ada@example.com/);
+
   const post = (id: number, path: string, email: string) =>
     fetch(`http://127.0.0.1:${project.port + 10 + id}/api/auth/${path}/email`, {
       method: "POST",

@@ -16,7 +16,7 @@ import type { Given, SettingName } from "./settings.js";
 import type { AllSettings } from "./settings-sources.js";
 import { type HostUrl, isWildcard, parseClientUrl, parseUrls } from "./urls.js";
 
-const STANDARD_PORT = 2380;
+export const STANDARD_PORT = 2380;
 
 /** Whether the member uses discovery. Throws `UsageError` if only some of the settings say so. */
 export function usesDiscovery(settings: AllSettings): boolean {
@@ -81,7 +81,7 @@ function asFailure(error: unknown): never {
   throw error instanceof Unavailable ? new CommandFailed(error.message) : error;
 }
 
-function hostsOf({ text, source }: Given, port: number): HostPort[] {
+export function hostsOf({ text, source }: Given, port: number): HostPort[] {
   const hosts = splitList(text).map((part) => {
     const bare = part.replace(/^https?:\/\/(.*?)\/*$/i, "$1");
     const address = [bare, `${bare}:${port}`, `[${bare}]:${port}`]
@@ -101,7 +101,7 @@ function reachableAt(url: HostUrl, host: string): string[] {
   ];
 }
 
-function sizeOf(settings: AllSettings): number {
+export function sizeOf(settings: AllSettings): number {
   const given = settings.get("cluster-size");
   if (given === undefined)
     throw new UsageError("--discover needs --cluster-size, the number of members, such as 3");
@@ -112,7 +112,7 @@ function sizeOf(settings: AllSettings): number {
   );
 }
 
-function replaceAfterOf(given: Given | undefined): number | undefined {
+export function replaceAfterOf(given: Given | undefined): number | undefined {
   const ms = given === undefined ? 0 : parseDuration(given.text);
   if (ms === 0) return undefined;
   if (ms !== null && ms >= 1000) return ms;
@@ -120,7 +120,7 @@ function replaceAfterOf(given: Given | undefined): number | undefined {
 }
 
 /** Whoever can connect is admitted, and gets all data. */
-function checkTrust(settings: AllSettings): void {
+export function checkTrust(settings: AllSettings): void {
   if (["peer-secret", "peer-secret-file", "peer-trusted-ca-file"].some((name) => settings.has(name))) return;
   throw new UsageError(
     "--discover admits whoever can connect, so members must prove who they are: give all the same --peer-secret-file " +

@@ -376,7 +376,7 @@ function watchProgressOf(given: Given): number {
   throw new UsageError(`${given.source} is ${JSON.stringify(given.text)}; use a duration from 100ms to 240h`);
 }
 
-function logLevelOf(given: Given): LogLevel {
+export function logLevelOf(given: Given): LogLevel {
   const text = given.text.toLowerCase();
   // etcd's levels for errors that end the process, which are always logged here.
   const level = ["dpanic", "panic", "fatal"].includes(text)
@@ -388,7 +388,7 @@ function logLevelOf(given: Given): LogLevel {
   );
 }
 
-function logFormatOf(given: Given | undefined): LogFormat | null {
+export function logFormatOf(given: Given | undefined): LogFormat | null {
   if (given === undefined) return null;
   if (given.text === "json" || given.text === "console") return given.text;
   throw new UsageError(`${given.source}: "${given.text}" is not a valid format; use json or console`);

@@ -59,9 +59,13 @@ export function gatherSettings(
 }
 
 /** As in etcd, an empty variable counts as not set. */
-function variablesOf(environment: Environment, prefix: Prefix): Map<string, Given> {
+export function variablesOf(
+  environment: Environment,
+  prefix: Prefix,
+  names: readonly string[] = SERVER_SETTINGS,
+): Map<string, Given> {
   const found = new Map<string, Given>();
-  for (const name of SERVER_SETTINGS) {
+  for (const name of names) {
     const source = variableName(prefix, name);
     // Docker keeps the carriage returns of environment files saved on Windows.
     const text = environment[source]?.replace(/\r$/, "");

@@ -33,7 +33,7 @@ export function withSource<T>(
   use: (file: string, place: string) => Promise<T>,
 ): Promise<T> {
   const reading = {
-    path: command.opts<{ identity?: string }>().identity,
+    path: command.optsWithGlobals<{ identity?: string }>().identity,
     option: "--identity",
     warn: warnOnce,
   };

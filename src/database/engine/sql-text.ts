@@ -57,7 +57,7 @@ export function isBlank(sql: string): boolean {
 }
 
 /** The semicolons, quoted texts and comments. */
-function* marksIn(sql: string): Iterable<{ opening: string; start: number; end: number }> {
+export function* marksIn(sql: string): Iterable<{ opening: string; start: number; end: number }> {
   const mark = /[;'"`[]|--|\/\*/g;
   for (let found = mark.exec(sql); found !== null; found = mark.exec(sql)) {
     const { 0: opening, index: start } = found;

@@ -17,11 +17,22 @@ const SPARE_CONNECTIONS = 100;
 /** How long requests that are running may take once the listener is closed. */
 const CLOSE_MS = 1000;
 
-export async function listen(backend: Backend, options: CheckedListenOptions): Promise<DatabaseListener> {
+/** An option that programs do not have. The program `synod` adds routes with it, and renews certificates. */
+export const OWN_SERVER = Symbol("own server");
+
+export interface OwnServer {
+  readonly [OWN_SERVER]?: (onRequest: RequestListener) => Server;
+}
+
+export async function listen(
+  backend: Backend,
+  options: CheckedListenOptions & OwnServer,
+): Promise<DatabaseListener> {
   const { replica } = backend;
   const { host, port, tls, maxStreams } = options;
-  const service = new HranaService(backend, options);
-  const server = serverOf(tls, (request, response) => {
+  const service = new HranaService(backend, options, options.url);
+  const create = options[OWN_SERVER] ?? ((onRequest: RequestListener) => serverOf(tls, onRequest));
+  const server = create((request, response) => {
     const send = ({ status, body }: HttpAnswer): void => {
       // Otherwise the rest of a refused request would be read.
       const connection = request.complete ? {} : { connection: "close" };
@@ -88,12 +99,11 @@ async function answerTo(
       "PROTO_ERROR",
       "this database has no WebSocket: give its client a URL with http: or https:",
     );
-  const [, token = ""] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "") ?? [];
-  if (!timingSafeEqual(hashOf(token), hashOf(authToken)))
+  if (!hasToken(request, authToken))
     return refusal(
       401,
       "UNAUTHORIZED",
-      "the token is missing or wrong: give the client the authToken of listen",
+      "the token is missing or wrong: give the client the database's token as authToken",
     );
   const chunks: Buffer[] = [];
   let bytes = 0;
@@ -109,6 +119,11 @@ async function answerTo(
       `a request may have ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
     );
   return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString(), gone);
+}
+
+export function hasToken({ headers }: IncomingMessage, authToken: string): boolean {
+  const [, token = ""] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "") ?? [];
+  return timingSafeEqual(hashOf(token), hashOf(authToken));
 }
 
 /** Of equal length, whatever the text. */

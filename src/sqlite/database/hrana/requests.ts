@@ -129,7 +129,7 @@ function readCondition(given: unknown, depth: number): Condition {
   }
 }
 
-function readValue(given: unknown): StoredValue {
+export function readValue(given: unknown): StoredValue {
   const { type, value, base64 } = objectIn(given, "a value");
   switch (type) {
     case "null":

@@ -21,6 +21,8 @@ export type StreamResponse =
 export interface PipelineResponse {
   /** Null if the stream is closed. */
   readonly baton: string | null;
+  /** Where the client must send the baton, if only one replica knows it. */
+  readonly baseUrl?: string | undefined;
   readonly results: readonly (StreamResponse | SqlError)[];
 }
 
@@ -30,17 +32,17 @@ export function errorIn(result: StreamResponse | SqlError): SqlError | undefined
   return result.type === "batch" ? result.outcomes.find((one) => one instanceof SqlError) : undefined;
 }
 
-export function pipelineJson({ baton, results }: PipelineResponse): string {
+export function pipelineJson({ baton, baseUrl, results }: PipelineResponse): string {
   const resultJson = (result: StreamResponse | SqlError): string =>
     result instanceof SqlError
       ? `{"type":"error","error":${errorJson(result)}}`
       : `{"type":"ok","response":{"type":"${result.type}"${fieldsOf(result)}}}`;
-  return `{"baton":${JSON.stringify(baton)},"base_url":null,"results":[${results.map(resultJson)}]}`;
+  return `{"baton":${JSON.stringify(baton)},"base_url":${JSON.stringify(baseUrl ?? null)},"results":[${results.map(resultJson)}]}`;
 }
 
 /** The answer to a pipeline of one batch, as the lines of a cursor. */
-export function cursorJson({ baton, results: [result] }: PipelineResponse): string {
-  const lines = [`{"baton":${JSON.stringify(baton)},"base_url":null}`];
+export function cursorJson({ baton, baseUrl, results: [result] }: PipelineResponse): string {
+  const lines = [`{"baton":${JSON.stringify(baton)},"base_url":${JSON.stringify(baseUrl ?? null)}}`];
   if (result instanceof SqlError) lines.push(`{"type":"error","error":${errorJson(result)}}`);
   const outcomes = result instanceof SqlError || result?.type !== "batch" ? [] : result.outcomes;
   for (const [step, outcome] of outcomes.entries()) {

@@ -23,6 +23,7 @@ export interface HttpAnswer {
 /** A stream outlives its idle transaction by this much, so that its client is told what has happened. */
 const LINGER_MS = 30_000;
 const MOST_SPENT_BATONS = 10_000;
+const EXPIRED_BATON = "expired";
 const PIPELINES = ["/v2/pipeline", "/v3/pipeline"];
 const CURSOR = "/v3/cursor";
 /** Clients ask for these to learn the versions. */
@@ -36,6 +37,7 @@ export function refusal(status: number, code: string, message: string): HttpAnsw
 export class HranaService {
   readonly #backend: Backend;
   readonly #limits: ServiceLimits;
+  readonly #url: string | undefined;
   /** By baton. Each answer has a new one, so the requests of a transaction cannot overtake or repeat each other. */
   readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: unknown }>();
   /** Idle batons that have begun a transaction, oldest first. A client that sends one again has missed the answer. */
@@ -43,9 +45,11 @@ export class HranaService {
   #running = 0;
   #isClosed = false;
 
-  constructor(backend: Backend, limits: ServiceLimits) {
+  /** `url` is where clients must continue a stream that only this replica has. */
+  constructor(backend: Backend, limits: ServiceLimits, url?: string) {
     this.#backend = backend;
     this.#limits = limits;
+    this.#url = url;
     const { replica } = backend;
     // Its timers would keep the process alive.
     const stopObserving = replica.waiters.observe(() => {
@@ -101,7 +105,7 @@ export class HranaService {
       return refusal(
         400,
         "STREAM_EXPIRED",
-        "the stream has expired, or is one of another replica: its transaction was not committed",
+        "the stream has expired, or is one of another replica: its transaction was not committed. Behind a load balancer, each replica must advertise its own URL",
       );
     stream.onBegin = () => this.#spend(baton);
     const abandon = (): void => stream.abandon();
@@ -110,8 +114,13 @@ export class HranaService {
     this.#running += 1;
     try {
       const results = await stream.answer(requests, maxAnswerBytes);
+      const isCutOff = this.#isClosed && !stream.isClosed && stream.idleState === null;
+      // Without a baton, some clients would send the rest of their transaction to another replica as a new stream.
+      const last = isCutOff ? EXPIRED_BATON : null;
       if (this.#isClosed || gone?.aborted) stream.close();
-      const pipeline = { baton: stream.isClosed ? null : this.#keep(stream), results };
+      const next = stream.isClosed ? last : this.#keep(stream);
+      const baseUrl = next !== null && this.#waiting.has(next) ? this.#url : undefined;
+      const pipeline = { baton: next, baseUrl, results };
       return { status: 200, body: write(pipeline), pipeline };
     } catch (error) {
       stream.close();

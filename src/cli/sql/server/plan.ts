@@ -1,0 +1,156 @@
+// Checks the settings of `synod sql serve`, and turns them into options. Rule: a setting for a cluster or for TLS is
+// never ignored, or three replicas would silently be three databases, and a port would be open.
+import { hostPortText, isLoopback } from "../../../base/host-port.js";
+import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
+import type { DatabaseOptions } from "../../../database/open-database.js";
+import { UsageError } from "../../failures.js";
+import { parseDuration } from "../../format/go-duration.js";
+import { planBackups } from "../../serve/backup-settings.js";
+import { checkTrust, hostsOf, replaceAfterOf, STANDARD_PORT, sizeOf } from "../../serve/discovery-start.js";
+import type { Given } from "../../serve/settings.js";
+import type { AllSettings } from "../../serve/settings-sources.js";
+import { planTls, type TlsPlan } from "../../serve/tls-plan.js";
+import { type HostUrl, listenHost, parseUrl, refuseWildcard } from "../../serve/urls.js";
+import { CLIENT_SETTINGS, type Environment, strayVariables } from "../../variables.js";
+import { orStandard, SQL_SETTINGS } from "./settings.js";
+
+export interface SqlPlan {
+  readonly database: DatabaseOptions;
+  readonly clientUrl: HostUrl;
+  readonly advertisedUrl: string | undefined;
+  readonly metricsUrl: HostUrl | undefined;
+  readonly maxStreams: number;
+  readonly tls: TlsPlan;
+  readonly warnings: readonly string[];
+}
+
+const OF_CLUSTERS = /peer-|^(?:cluster-size|replace-after|name)$/;
+/** Variables of `synod serve` that form a cluster or restrict access. */
+const NEVER_IGNORED =
+  /^SYNOD_(?:INITIAL_CLUSTER|CONFIG_FILE|WITNESS|QUORUM|PEER|TRUSTED|CLIENT|AUTO_TLS|TLS|CIPHER)/;
+
+/** Throws `UsageError`. */
+export function planServer(settings: AllSettings, environment: Environment): SqlPlan {
+  const get = (name: string): Given => orStandard(settings, name);
+  const warnings = strayWarnings(environment);
+  const clientUrl = urlIn(get("listen-client-urls"));
+  if (!clientUrl.isSecure && !isLoopback(clientUrl))
+    warnings.push(`${clientUrl.text} has no TLS: whoever can read the network gets the token and the data`);
+  const metricsUrl = optionalUrl(settings, "listen-metrics-urls");
+  const dataDir = get("data-dir").text;
+  if (dataDir === "" || dataDir === ":memory:")
+    throw new UsageError(`${get("data-dir").source} must name a directory`);
+  const backups = planBackups(settings, get, dataDir);
+  const database: DatabaseOptions = {
+    dataDir,
+    ...clusterOptions(settings),
+    ...(backups && {
+      backups: {
+        to: backups.directory,
+        everyMs: backups.intervalMs,
+        keep: backups.keep,
+        recipients: backups.recipients?.length ? backups.recipients : undefined,
+      },
+    }),
+    busyTimeoutMs: millisecondsIn(get("busy-timeout")),
+    idleTransactionMs: millisecondsIn(get("idle-transaction-timeout")),
+    slowStatementMs: millisecondsIn(get("slow-statement-time")),
+    statementTimeoutMs: millisecondsIn(get("statement-timeout")),
+  };
+  return {
+    database,
+    clientUrl,
+    advertisedUrl: advertisedUrl(settings, clientUrl),
+    metricsUrl,
+    maxStreams: streamsIn(get("max-streams")),
+    tls: tlsOf(settings, clientUrl),
+    warnings,
+  };
+}
+
+function strayWarnings(environment: Environment): string[] {
+  const known = [...SQL_SETTINGS.map(({ name }) => name), ...CLIENT_SETTINGS];
+  return strayVariables(environment, "SYNOD_", known).map(({ name, similar }) => {
+    const text = `${name} is not a setting of synod sql serve${similar === null ? "" : ` (did you mean ${similar}?)`}`;
+    if (environment[name] && NEVER_IGNORED.test(name)) throw new UsageError(`${text}: unset it`);
+    return `${text}, and is ignored`;
+  });
+}
+
+function clusterOptions(settings: AllSettings): Partial<DatabaseOptions> {
+  const discover = settings.get("discover");
+  if (discover === undefined) {
+    const [, stray] = [...settings].find(([name]) => OF_CLUSTERS.test(name)) ?? [];
+    if (stray === undefined) return {};
+    throw new UsageError(`${stray.source} needs --discover, the DNS name or the addresses of the replicas`);
+  }
+  checkTrust(settings);
+  const advertised = optionalUrl(settings, "initial-advertise-peer-urls");
+  if (advertised)
+    refuseWildcard(advertised, "--initial-advertise-peer-urls", "use an address of this machine");
+  const listen = optionalUrl(settings, "listen-peer-urls");
+  return {
+    discover: {
+      hosts: hostsOf(discover, (advertised ?? listen)?.port ?? STANDARD_PORT).map(hostPortText),
+      size: sizeOf(settings),
+      replaceAfterMs: replaceAfterOf(settings.get("replace-after")),
+    },
+    name: settings.get("name")?.text || undefined,
+    address: advertised && hostPortText(advertised),
+    listen: listen && listenAddress(listen),
+  };
+}
+
+function tlsOf(settings: AllSettings, clientUrl: HostUrl): TlsPlan {
+  const certificate = settings.get("cert-file") ?? settings.get("key-file");
+  if (certificate !== undefined && !clientUrl.isSecure)
+    throw new UsageError(`${certificate.source} would not be used: give --listen-client-urls with https://`);
+  if (optionalUrl(settings, "listen-metrics-urls")?.isSecure && !clientUrl.isSecure)
+    throw new UsageError("--listen-metrics-urls can use https:// only if --listen-client-urls does");
+  if (clientUrl.isSecure) requirePair(settings, "", clientUrl.text);
+  const ca = settings.get("peer-trusted-ca-file");
+  if (ca !== undefined) requirePair(settings, "peer-", ca.source);
+  // Replicas that discover each other always use TLS, so their URLs do not matter here.
+  const listenPeer = { ...clientUrl, isSecure: settings.has("discover") };
+  return planTls(settings, { clients: [clientUrl], listenPeer, members: [] });
+}
+
+function requirePair(settings: AllSettings, prefix: string, cause: string): void {
+  if (settings.has(`${prefix}cert-file`) && settings.has(`${prefix}key-file`)) return;
+  throw new UsageError(`${cause} needs --${prefix}cert-file and --${prefix}key-file`);
+}
+
+function advertisedUrl(settings: AllSettings, clientUrl: HostUrl): string | undefined {
+  const url = optionalUrl(settings, "advertise-client-urls");
+  if (url === undefined) return undefined;
+  refuseWildcard(url, "--advertise-client-urls", "use a name or an address of this machine");
+  if (clientUrl.isSecure && !url.isSecure)
+    throw new UsageError("--advertise-client-urls must use https://, as --listen-client-urls does");
+  return url.text;
+}
+
+export function listenAddress(url: HostUrl): string {
+  return hostPortText({ host: listenHost(url), port: url.port });
+}
+
+function optionalUrl(settings: AllSettings, name: string): HostUrl | undefined {
+  const given = settings.get(name);
+  return given && urlIn(given);
+}
+
+function urlIn({ text, source }: Given): HostUrl {
+  if (text.includes(",") || text.startsWith("unix"))
+    throw new UsageError(`${source} takes one URL here, as http://host:port or https://host:port`);
+  return parseUrl(text.trim(), source);
+}
+
+function millisecondsIn({ text, source }: Given): number {
+  const ms = parseDuration(text);
+  if (ms !== null && ms >= 1 && ms <= MAX_TIMER_MS) return Math.round(ms);
+  throw new UsageError(`${source} is "${text}"; use a duration from 1ms to 596h, such as 30s`);
+}
+
+function streamsIn({ text, source }: Given): number {
+  if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
+  throw new UsageError(`${source} is "${text}"; use a number from 1 to 999999`);
+}

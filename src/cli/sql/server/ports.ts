@@ -1,0 +1,68 @@
+// Opens the ports of `synod sql serve`: one for clients, and perhaps one for metrics.
+import { once } from "node:events";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import { messageOf } from "../../../base/thrown.js";
+import type { DatabaseListener, ListenOptions } from "../../../sqlite/database/listen-options.js";
+import { hasToken, OWN_SERVER, type OwnServer } from "../../../sqlite/database/listener.js";
+import type { Credentials } from "../../../transport/tls/credentials.js";
+import { CommandFailed } from "../../failures.js";
+import { type HostUrl, listenHost } from "../../serve/urls.js";
+import { listenAddress, type SqlPlan } from "./plan.js";
+import { answerRoute, type Served } from "./routes.js";
+
+/** Load balancers keep an idle connection for a minute. If we closed it first, a request could be lost on it. */
+const KEEP_ALIVE_MS = 75_000;
+const MOST_MONITORS = 100;
+
+export async function listenForClients(
+  served: Served,
+  plan: SqlPlan,
+  authToken: string,
+  credentials: Credentials | undefined,
+): Promise<DatabaseListener> {
+  const options: ListenOptions & OwnServer = {
+    address: listenAddress(plan.clientUrl),
+    url: plan.advertisedUrl,
+    authToken,
+    maxStreams: plan.maxStreams,
+    [OWN_SERVER]: (answerSql) =>
+      serverOf(credentials, (request, response) => {
+        const caller = hasToken(request, authToken) ? "client" : "stranger";
+        if (!answerRoute(served, caller, request, response)) answerSql(request, response);
+      }),
+  };
+  return served.database.listen(options).catch((error: unknown) => {
+    throw new CommandFailed(`--listen-client-urls: ${messageOf(error)}`);
+  });
+}
+
+/** The port stays open until the process exits. */
+export async function listenForMonitors(
+  served: Served,
+  url: HostUrl,
+  credentials: Credentials | undefined,
+): Promise<void> {
+  const server = serverOf(url.isSecure ? credentials : undefined, (request, response) => {
+    if (!answerRoute(served, "monitor", request, response))
+      response.writeHead(404).end("this port serves /livez, /readyz, /status and /metrics\n");
+  });
+  server.maxConnections = MOST_MONITORS;
+  await once(server.listen(url.port, listenHost(url)), "listening").catch((error: unknown) => {
+    throw new CommandFailed(
+      `--listen-metrics-urls: cannot listen on ${url.text} (${messageOf(error)}): choose another address`,
+    );
+  });
+}
+
+/** Each new connection gets the certificate that is in the files by then. */
+function serverOf(credentials: Credentials | undefined, onRequest: RequestListener): Server {
+  if (credentials === undefined) return createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, onRequest);
+  let material = credentials.current;
+  const server = createSecureServer({ ...material.options, keepAliveTimeout: KEEP_ALIVE_MS }, onRequest);
+  return server.prependListener("connection", () => {
+    const { current } = credentials;
+    if (current !== material) server.setSecureContext(current.options);
+    material = current;
+  });
+}

@@ -1,0 +1,79 @@
+// `synod sql serve`: runs one replica in this process until it stops, and says why it has.
+import { hostname } from "node:os";
+import type { Logger } from "pino";
+import { isForeseen } from "../../../base/thrown.js";
+import { openDatabase } from "../../../database/open-database.js";
+import { MemberRemoved } from "../../../library/replica/members/member-error.js";
+import { processRegistry } from "../../../server/etcd/metrics/process-registry.js";
+import { CommandFailed, explained, REMOVED_STATUS } from "../../failures.js";
+import { makeExitCertain } from "../../serve/certain-exit.js";
+import { isJsonLog } from "../../serve/log-output.js";
+import { logFailure, openLogger } from "../../serve/logger.js";
+import { openTls } from "../../serve/open-tls.js";
+import { logFormatOf, logLevelOf } from "../../serve/serve-plan.js";
+import type { AllSettings } from "../../serve/settings-sources.js";
+import { stopAsked } from "../../serve/signals.js";
+import { Systemd } from "../../serve/systemd.js";
+import { readToken } from "../token.js";
+import { planServer, type SqlPlan } from "./plan.js";
+import { listenForClients, listenForMonitors } from "./ports.js";
+import { orStandard } from "./settings.js";
+
+export async function runServer(settings: AllSettings): Promise<void> {
+  const name = settings.get("name")?.text ?? hostname();
+  const logFormat = logFormatOf(settings.get("log-format"));
+  try {
+    const plan = planServer(settings, process.env);
+    const token = readToken(settings.get("token-file")?.text);
+    const logger = await openLogger({
+      name,
+      logFormat,
+      logLevel: logLevelOf(orStandard(settings, "log-level")),
+    });
+    for (const text of plan.warnings) logger.warn({}, text);
+    await serve(plan, token, logger);
+    logger.info({}, "stopped");
+  } catch (error) {
+    const failure = failureOf(explained(error));
+    if (!isJsonLog(logFormat)) throw failure;
+    process.exitCode = logFailure(name, [], failure);
+  }
+}
+
+async function serve(plan: SqlPlan, token: string, logger: Logger): Promise<void> {
+  const stop = stopAsked();
+  await makeExitCertain().catch((error) => logger.debug({ error }, "cannot exit without Node.js's cleanup"));
+  const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
+  const { clients, peers } = await openTls(plan.tls, logger);
+  const metrics = processRegistry();
+  const database = openDatabase({ ...plan.database, tls: peers, logger, metrics });
+  const run = async (): Promise<never> => {
+    await database.ready();
+    logger.info({}, "ready to serve client requests");
+    // Not a part of the log: programs wait for this line on standard output.
+    console.log(`ready: the database is served at ${plan.clientUrl.text}`);
+    void systemd.ready();
+    throw await database.crashed;
+  };
+  try {
+    // The ports open first, so that probes get answers while the replica waits for the others.
+    const served = { database, metrics };
+    const listener = await listenForClients(served, plan, token, clients?.credentials);
+    if (plan.metricsUrl) await listenForMonitors(served, plan.metricsUrl, clients?.credentials);
+    const reason = await Promise.race([stop, run()]);
+    logger.info({ reason }, "shutting down");
+    void systemd.stopping();
+    await listener.close();
+  } finally {
+    await database.close();
+  }
+}
+
+function failureOf(error: unknown): unknown {
+  if (error instanceof MemberRemoved)
+    return new CommandFailed(
+      "this replica was removed from the cluster: to bring it back, start it with an empty data directory",
+      REMOVED_STATUS,
+    );
+  return isForeseen(error) ? new CommandFailed(error.message) : error;
+}

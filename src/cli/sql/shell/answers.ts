@@ -1,0 +1,81 @@
+// Reads Hrana's answers to the shell, whose every pipeline is a batch and `get_autocommit`.
+import type { StoredValue } from "../../../sqlite/connection.js";
+import { readValue } from "../../../sqlite/database/hrana/requests.js";
+import type { HttpAnswer } from "../../../sqlite/database/hrana/service.js";
+
+/** What the user is told, as opposed to a bug. */
+export class ShellError extends Error {
+  /** The database's, if the error is from there. */
+  readonly code: string | undefined;
+
+  constructor(message: string, code?: string) {
+    super(message);
+    this.code = code;
+  }
+}
+
+export interface Rows {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly StoredValue[])[];
+  readonly changes: number;
+}
+
+export interface Ran {
+  /** Of the statements before the one that has failed. */
+  readonly results: readonly Rows[];
+  readonly error: ShellError | null;
+}
+
+export interface Answer extends Ran {
+  readonly baton: string | null;
+  readonly baseUrl: string | null;
+  readonly isAutocommit: boolean;
+}
+
+interface ErrorJson {
+  message: string;
+  code: string;
+}
+
+interface BatchJson {
+  step_results: ({ cols: { name: string }[]; rows: unknown[][]; affected_row_count: number } | null)[];
+  step_errors: (ErrorJson | null)[];
+}
+
+interface PipelineJson {
+  baton: string | null;
+  base_url: string | null;
+  results: [{ response: { result: BatchJson } }, { response: { is_autocommit: boolean } }];
+}
+
+/** Returns an error if the database has refused the request. Throws if it is unknown what has become of it. */
+export function readAnswer({ status, body }: HttpAnswer): Answer | ShellError {
+  if (status === 401) return new ShellError("the token is wrong: check SYNOD_TOKEN or --token-file");
+  try {
+    if (status === 200) return readPipeline(JSON.parse(body));
+    const { message, code } = JSON.parse(body) as Partial<ErrorJson>;
+    if (message && code && (status < 500 || code === "CLOSED" || code === "SQLITE_BUSY"))
+      return new ShellError(message, code);
+  } catch (cause) {
+    throw new Error(`HTTP status ${status}, from a proxy or another kind of server`, { cause });
+  }
+  throw new Error(`HTTP status ${status}`);
+}
+
+function readPipeline({ baton, base_url, results: [batch, state] }: PipelineJson): Answer {
+  const { step_results, step_errors } = batch.response.result;
+  const error = step_errors.find((one) => one !== null);
+  return {
+    baton,
+    baseUrl: base_url,
+    isAutocommit: state.response.is_autocommit,
+    error: error === undefined ? null : new ShellError(error.message, error.code),
+    results: step_results
+      .filter((result) => result !== null)
+      .map(({ cols, rows, affected_row_count }) => ({
+        columns: cols.map(({ name }) => name),
+        rows: rows.map((row) => row.map(readValue)),
+        changes: affected_row_count,
+      })),
+  };
+}

@@ -1,0 +1,119 @@
+// `synod sql DATABASE`: connects to a replica or opens a backup, and gives the shell its input.
+import { readFileSync, statSync } from "node:fs";
+import { constants } from "node:os";
+import { addAbortSignal } from "node:stream";
+import type { Command } from "commander";
+import { withTemporaryFile } from "../../../library/node/backup/local-files.js";
+import { CommandFailed, UsageError } from "../../failures.js";
+import { printableLine } from "../printable.js";
+import { givenSettings } from "../server/settings.js";
+import { readToken } from "../token.js";
+import { ShellError } from "./answers.js";
+import { Connection } from "./connection.js";
+import { asCsv, asInserts, asJson, asTable, type Format } from "./formats.js";
+import { Prompt } from "./prompt.js";
+import { itemsIn, itemsOf } from "./script.js";
+import { Shell } from "./shell.js";
+import { httpTransport, localTransport } from "./transport.js";
+
+interface Flags {
+  readonly json?: true;
+  readonly csv?: true;
+  readonly insert?: string;
+  readonly cacert?: string;
+}
+
+type Use = (connection: Connection, greeting: string) => Promise<void>;
+
+/** How long it may take to end in good order after a signal. */
+const GRACE_MS = 3000;
+
+export async function runShell(command: Command, database: string, sql: string | undefined): Promise<void> {
+  const format = formatOf(command.opts<Flags>());
+  const stop = stopSignal();
+  const use: Use = async (connection, greeting) => {
+    const source = sql !== undefined ? "argument" : process.stdin.isTTY ? "prompt" : "script";
+    const shell = new Shell(connection, source, format);
+    try {
+      if (sql !== undefined) await shell.run([itemsOf(sql)], stop);
+      else if (source === "script") await shell.run(itemsIn(addAbortSignal(stop, process.stdin)), stop);
+      else {
+        console.error(
+          `${greeting}\nEnd a statement with a semicolon. .help lists the commands, and Ctrl-D quits.`,
+        );
+        await new Prompt(shell).run(stop);
+      }
+    } finally {
+      await connection.close();
+    }
+  };
+  try {
+    await (/^https?:\/\//i.test(database) ? withReplica : withBackup)(command, database, stop, use);
+  } catch (error) {
+    if (!(error instanceof ShellError)) throw error;
+    throw new CommandFailed(printableLine(error.message), Number(process.exitCode ?? 1));
+  }
+}
+
+function formatOf({ json, csv, insert }: Flags): Format {
+  if (insert !== undefined) return asInserts(insert);
+  if (json) return asJson;
+  return csv ? asCsv : asTable;
+}
+
+/** Dying of the signal would leave the write lock taken for seconds, or the copy of a backup on the disk. */
+function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  for (const name of ["SIGINT", "SIGTERM", "SIGHUP"] as const) {
+    process.on(name, () => {
+      process.exitCode = 128 + constants.signals[name];
+      setTimeout(() => process.exit(), GRACE_MS).unref();
+      stop.abort();
+    });
+  }
+  return stop.signal;
+}
+
+async function withReplica(command: Command, text: string, stop: AbortSignal, use: Use): Promise<void> {
+  const url = URL.canParse(text) ? new URL(text) : null;
+  if (url === null || url.href !== url.origin + url.pathname)
+    throw new UsageError(
+      "give the URL as http://host:port or https://host:port, and the token in SYNOD_TOKEN or --token-file",
+    );
+  const token = readToken(givenSettings(command).get("token-file")?.text);
+  const { cacert } = command.opts<Flags>();
+  const connection = new Connection(httpTransport(url, token, cacert ? readFileSync(cacert) : undefined));
+  // With a wrong URL or token, no statement is in doubt, and nobody types one in vain.
+  const { error } = await connection.run([], stop);
+  if (error !== null) throw error;
+  await use(connection, `Connected to ${url.origin}.`);
+}
+
+/** The statements run on a temporary copy, so nothing can change the backup. */
+async function withBackup(command: Command, backup: string, stop: AbortSignal, use: Use): Promise<void> {
+  if (!backup.startsWith("s3://")) checkFile(backup);
+  const { openRestored } = await import("../restore.js");
+  await withTemporaryFile(async (dataDir) => {
+    const database = await openRestored(command, backup, dataDir);
+    try {
+      const connection = new Connection(localTransport(database.fetch));
+      await connection.rows({ sql: "PRAGMA query_only = ON" }, stop);
+      await use(connection, `Opened ${printableLine(backup)}, read-only.`);
+    } finally {
+      await database.close();
+    }
+  });
+}
+
+function checkFile(path: string): void {
+  const found = statSync(path, { throwIfNoEntry: false });
+  // A URL of libSQL may have its token in the query.
+  if (found === undefined)
+    throw new UsageError(
+      `${printableLine(path.split("?")[0]!)} is neither a file nor a URL that begins with http:// or https://`,
+    );
+  if (found.isDirectory())
+    throw new UsageError(
+      `${path} is a directory: name a backup, or the URL of a replica. A program gets a URL with database.listen(), and a directory with synod sql serve`,
+    );
+}

@@ -1,0 +1,69 @@
+// `synod sql`: the shell, the server and the restore of a database. Each is loaded only when it runs.
+import { Command, Option } from "commander";
+import { UsageError } from "../failures.js";
+import { joinRecipients } from "../serve/backup-settings.js";
+import { identityOption, SOURCE_HELP } from "../snapshot/backup-source.js";
+import { givenSettings, SQL_SETTINGS, STANDARD_DATA_DIR } from "./server/settings.js";
+import { DOT_COMMANDS_HELP } from "./shell/dot-commands.js";
+
+const SHELL_HELP = `
+Without SQL, it runs the script on its standard input, or shows a prompt. It stops at the first error, and rolls back
+an open transaction. A URL needs the token, in SYNOD_TOKEN or in --token-file. Besides SQL, it takes:
+
+${DOT_COMMANDS_HELP}`;
+
+const SERVE_HELP = `
+Clients need the token, which is in SYNOD_TOKEN or in --token-file. Without --discover, the database has one replica.
+Every option can also be set with an environment variable (SYNOD_DATA_DIR for --data-dir). SIGTERM and SIGINT roll
+back open transactions, and hand over leadership. See docs/sql-server.md.`;
+
+export function sqlCommand(): Command {
+  const command = new Command("sql")
+    .usage("[options] <database> [sql]")
+    .argument("<database>", "the URL of a replica; or a backup or an SQLite file, which is only read")
+    .argument("[sql]", "statements, or a command such as .tables")
+    .addOption(new Option("--json", "print each result as an array of objects").conflicts(["csv", "insert"]))
+    .addOption(new Option("--csv", "print rows as CSV, with a header").conflicts("insert"))
+    .option("--insert <table>", "print rows as INSERT statements for this table")
+    .option("--token-file <file>", "file with the token")
+    .addOption(new Option("--cacert <file>", "trusted CAs for an https:// URL").env("SYNOD_CACERT"))
+    .addOption(identityOption())
+    .addHelpText("after", SHELL_HELP)
+    .addCommand(serveCommand())
+    .addCommand(restoreCommand())
+    .allowExcessArguments();
+  return command.action(async (database: string, sql: string | undefined) => {
+    if (command.args.length > 2)
+      throw new UsageError("put quotes around the SQL or the command, so that it is one argument");
+    const { runShell } = await import("./shell/run-shell.js");
+    await runShell(command, database, sql);
+  });
+}
+
+function serveCommand(): Command {
+  const command = new Command("serve")
+    .description("Runs one replica of a database, and serves it to libSQL's clients")
+    .addHelpText("after", SERVE_HELP);
+  for (const { name, placeholder, description, standard } of SQL_SETTINGS) {
+    const suffix = standard === "" ? "" : ` (default: ${standard})`;
+    const option = new Option(`--${name} <${placeholder}>`, description + suffix);
+    command.addOption(name === "backup-recipient" ? option.argParser<string>(joinRecipients) : option);
+  }
+  return command.action(async () => {
+    const { runServer } = await import("./server/run-server.js");
+    await runServer(givenSettings(command));
+  });
+}
+
+function restoreCommand(): Command {
+  const command = new Command("restore")
+    .description("Creates the data directory of a new cluster's first replica, which the others then join")
+    .argument("<backup>", "a backup of a database, or an SQLite file")
+    .option("--data-dir <dir>", `a new data directory (default: ${STANDARD_DATA_DIR})`)
+    .addOption(identityOption())
+    .addHelpText("after", SOURCE_HELP);
+  return command.action(async (backup: string) => {
+    const { restore } = await import("./restore.js");
+    await restore(command, backup, givenSettings(command).get("data-dir")?.text || STANDARD_DATA_DIR);
+  });
+}
