@@ -7,6 +7,8 @@ import type { Handle } from "./handle.js";
 const ACTING_KEYS = `SELECT t.name, k."from" FROM main.sqlite_schema AS t, pragma_foreign_key_list(t.name, 'main') AS k
   WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE AND t.name <> ?1 COLLATE NOCASE
   AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT') ORDER BY 1`;
+const WAY_OUT =
+  "to rebuild a table, turn foreign keys off before its transaction begins (with libSQL, use client.migrate() or the fetch of exclusively()); otherwise remove those rows first";
 
 export function checkDrop(handle: Handle, table: string): void {
   for (const [child, column] of handle.rows(ACTING_KEYS, table) as [string, string][]) {
@@ -16,7 +18,7 @@ export function checkDrop(handle: Handle, table: string): void {
     )
       continue;
     throw refused(
-      `dropping ${table} would delete or change rows of ${child}: to rebuild a table, turn foreign keys off before its transaction begins (with libSQL's client, use client.migrate() or the fetch of exclusively()); otherwise remove those rows first`,
+      `dropping ${table} would delete or change rows of ${child}: ${WAY_OUT}`,
     );
   }
 }

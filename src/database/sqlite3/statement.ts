@@ -1,4 +1,4 @@
-// The class `Statement` of the package `sqlite3`. It is only a text with its arguments: the engine caches what it compiles.
+// The class `Statement` of the package `sqlite3`. It keeps only SQL and arguments, since the engine has a cache.
 import { EventEmitter } from "node:events";
 import { NO_ARGUMENTS } from "../../sqlite/database/statements/parameters.js";
 import { orThrow, SqlError } from "../../sqlite/database/statements/sql-error.js";

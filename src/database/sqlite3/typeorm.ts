@@ -1,5 +1,6 @@
 // TypeORM 1 has no driver for `sqlite3`, so we stand in for Expo's SQLite, whose API is asynchronous too. TypeORM also
-// runs all transactions of SQLite on one connection, where concurrent ones would mix. Here each query runner has its own.
+// runs all transactions of SQLite on one connection, where concurrent ones would mix.
+// Here each query runner has its own.
 import type { Sqlite3Database, Sqlite3Module } from "./api.js";
 import { Pool, query } from "./pool.js";
 

@@ -1,4 +1,5 @@
-// One start of Payload: `node payload.js push|generate|migrate 1|2`. Version 2 adds or changes a column of a parent table.
+// One start of Payload: `node payload.js push|generate|migrate 1|2`.
+// Version 2 adds or changes a column of a parent table.
 // The test adds guide.js and database.js from docs/orms.md.
 import assert from "node:assert/strict";
 import { buildConfig, getPayload, ValidationError } from "payload";
@@ -14,7 +15,7 @@ const fields = [
   { name: "title", type: "text", ...(requiresTitle && { required: true, defaultValue: "none" }) },
   { name: "tags", type: "array", fields: [{ name: "tag", type: "text" }] },
 ];
-const prodMigrations = action === "migrate" ? (await import("./migrations/index.ts")).migrations : undefined;
+const prodMigrations = action === "migrate" ? (await import("./migrations/index.js")).migrations : undefined;
 const config = buildConfig({
   secret: "a secret for tests",
   telemetry: false,
