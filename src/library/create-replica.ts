@@ -367,8 +367,11 @@ export function startReplica<Command, Result, Query, Answer>(
     }),
     clock,
     randomHex,
-    makeCore: (core) =>
-      new Paxos(checked.own.leadsAtOnce ? { ...core, now: core.now - checked.electionMs / 2 } : core),
+    makeCore(options) {
+      const core = new Paxos(options);
+      if (checked.own.leadsAtOnce) core.state.election.postpone(options.now, 0, 0);
+      return core;
+    },
     heartbeatMs: checked.heartbeatMs,
     electionMs: checked.electionMs,
     requestTimeoutMs: checked.requestTimeoutMs,
