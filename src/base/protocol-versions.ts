@@ -63,6 +63,8 @@ export const SINCE = {
   histories: 8,
   /** Objects: migrations in force before all nodes have them, dead letters, and work that is set aside (O10 to O13). */
   safeDeploys: 8,
+  /** A request for a read carries the promise of its origin (R8). */
+  readsWithPromise: 8,
 } as const;
 
 /** The first release with each version. */

@@ -2,6 +2,7 @@
 // pure, synchronous and deterministic, with no clock, timer, disk or network. Source: Lamport, "Paxos Made Simple",
 // section 3. The rules are in docs/internals/protocol.md.
 import { assert, unreachable } from "../base/assert.js";
+import { allKnow } from "../base/protocol-versions.js";
 import { describeState, digestState } from "./describe.js";
 import { type PaxosOptions, PaxosState } from "./roles/state.js";
 import { changeMembers, syncedUpTo, watchChange } from "./steps/changing.js";
@@ -206,6 +207,9 @@ export class Paxos {
         return;
       case "leaseTerms":
         p.lease.terms = event.terms;
+        return;
+      case "protocolVersion":
+        p.reads.sendsPromise = allKnow(event, "readsWithPromise");
         return;
       case "digest":
         onDigest(p, event.slot, event.digest, now, outbox);

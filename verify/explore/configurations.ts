@@ -2,13 +2,14 @@
 // says what they leave out so that the exploration ends.
 import { DecreeSpace } from "./decree-space.js";
 import { PaxosSpace } from "./paxos-space.js";
+import { ReadSpace } from "./read-space.js";
 import type { Space } from "./search.js";
 
-export interface Configuration {
+export interface Configuration<Explored = Space> {
   readonly name: string;
   /** A sentence without its full stop. */
   readonly what: string;
-  readonly space: () => Space;
+  readonly space: () => Explored;
 }
 
 export const CONFIGURATIONS: readonly Configuration[] = [
@@ -89,5 +90,44 @@ export const SMALL_CONFIGURATIONS: readonly Configuration[] = [
     name: "multi-paxos-one-ballot",
     what: "3 replicas, 1 ballot, 2 slots, loss and duplication, no crash",
     space: () => new PaxosSpace({ replicas: 3, candidates: 1, ballots: 1, slots: 2, crashes: 0 }),
+  },
+];
+
+const TWO_BALLOTS = { replicas: 3, candidates: 2, ballots: 2, slots: 1, crashes: 0 };
+
+/** Each has one read, which a leader may answer without a heartbeat round (R8). */
+export const READ_CONFIGURATIONS: readonly Configuration<ReadSpace>[] = [
+  {
+    name: "read",
+    what: "a read among 3 replicas, 2 ballots, 1 slot, one crash and restart",
+    space: () => new ReadSpace({ ...TWO_BALLOTS, crashes: 1 }),
+  },
+  {
+    name: "read-hidden-end",
+    what: "the same, but the replica starts again with the end of its log damaged",
+    space: () => new ReadSpace({ ...TWO_BALLOTS, crashes: 1, mayHide: true }),
+  },
+  {
+    name: "read-witness",
+    what: "a read among 2 replicas and a witness, 2 ballots, 1 slot, no crash",
+    space: () => new ReadSpace({ ...TWO_BALLOTS, witness: 3 }),
+  },
+  {
+    name: "read-one-accepts",
+    what: "a read among 3 replicas of which 1 is enough to accept, 2 ballots, 1 slot, no crash",
+    space: () => new ReadSpace({ ...TWO_BALLOTS, quorums: { accept: 1, prepare: 3 } }),
+  },
+  {
+    name: "read-two-of-four",
+    what: "a read among 4 replicas of which 2 accept and 3 prepare, 2 ballots, 1 slot, no crash",
+    space: () => new ReadSpace({ ...TWO_BALLOTS, replicas: 4, quorums: { accept: 2, prepare: 3 } }),
+  },
+  {
+    name: "read-voters-are-replaced",
+    what: "a read while 2 voters are replaced by 2 others, 2 ballots, 2 slots, no crash",
+    space: () => {
+      const change = { from: [1, 2], to: [3, 4] };
+      return new ReadSpace({ ...TWO_BALLOTS, replicas: 4, change, candidates: 4, slots: 2 });
+    },
   },
 ];

@@ -2,10 +2,15 @@
 // configuration. Exit status 1 if an invariant is violated, with a shortest counterexample, and 2 for wrong usage.
 import { Command, CommanderError } from "commander";
 import { UsageError } from "../../src/cli/failures.js";
-import { CONFIGURATIONS, type Configuration, SMALL_CONFIGURATIONS } from "./configurations.js";
+import {
+  CONFIGURATIONS,
+  type Configuration,
+  READ_CONFIGURATIONS,
+  SMALL_CONFIGURATIONS,
+} from "./configurations.js";
 import { explore } from "./search.js";
 
-const KNOWN = [...CONFIGURATIONS, ...SMALL_CONFIGURATIONS];
+const KNOWN = [...CONFIGURATIONS, ...SMALL_CONFIGURATIONS, ...READ_CONFIGURATIONS];
 
 const HELP = `
 Configurations:

@@ -132,6 +132,15 @@ export class PaxosSpace implements Space {
     return `${lives}, ${sets}, ${this.#transitions.length} transitions, ${this.#checked.size} checks`;
   }
 
+  /** The number of the state of replica `at + 1`. */
+  lifeNumberIn(state: Int32Array, at: number): number {
+    return state[2 * at]!;
+  }
+
+  lifeIn(state: Int32Array, at: number): ReplicaLife {
+    return this.#lives.values[this.lifeNumberIn(state, at)]!;
+  }
+
   start(): void {
     const { replicas } = this.#options;
     for (let at = 0; at < replicas; at += 1) {

@@ -180,7 +180,7 @@ function start({ id, incarnation, memberships: initial, replicas, disk, now }: R
     heartbeatMs: HEARTBEAT_MS,
     electionMs: ELECTION_MS,
   });
-  // Reads are not explored. All slots are within alpha of the first, and that is what a read would tell (A8).
+  // The read of A8 is not explored. All slots are within alpha of the first, and that is what it would tell.
   core.state.hiddenUpTo = 0;
   const outbox = new Outbox(0);
   core.step({ kind: "abandonRead", id: OWN_READ }, now, outbox);

@@ -1,7 +1,7 @@
 // The search: golden state counts of small configurations, shortest counterexamples, and a table that loses nothing.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SMALL_CONFIGURATIONS } from "./configurations.js";
+import { READ_CONFIGURATIONS, SMALL_CONFIGURATIONS } from "./configurations.js";
 import { DecreeSpace } from "./decree-space.js";
 import { PairMap } from "./interner.js";
 import { PaxosSpace } from "./paxos-space.js";
@@ -89,6 +89,13 @@ test("the small configurations have the expected number of states, and none viol
     assert.deepEqual([states, depth], golden[name], name);
   }
 });
+
+for (const { name, space } of READ_CONFIGURATIONS)
+  test(`R8 answers reads in the configuration ${name}, and none with a stale slot`, () => {
+    const explored = space();
+    assert.equal(explore(explored).counterExample, null);
+    assert.ok(explored.answers > 0);
+  });
 
 test("crashes add states, and the search still ends with one crash per acceptor and proposer", () => {
   const decree = explore(new DecreeSpace({ acceptors: 3, attempts: [1, 1], crashes: 1 }));

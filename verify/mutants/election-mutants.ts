@@ -1,9 +1,10 @@
-// Wrong readings of the rules for electing leaders and confirming reads (E1 to E5, R1).
+// Wrong readings of the rules for electing leaders and confirming reads (E1 to E5, R1, R8).
 import type { Mutant } from "./mutant.js";
 
 const ELECTION = "src/paxos/roles/election.ts";
 const LEADERSHIP = "src/paxos/steps/leadership.ts";
 const SERVING = "src/paxos/steps/serving.ts";
+const FOLLOWER_READS = "test/traps/follower-reads.test.ts";
 
 export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
@@ -12,6 +13,60 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "if (!p.heartbeats.isConfirmed(round, membership, p.self))",
     replace: "if (round < 0)",
+  },
+  {
+    name: "R8 promise",
+    what: "a follower confirms its own read whatever it has promised",
+    file: SERVING,
+    find: " || promised > p.proposer.ballot",
+    replace: "",
+  },
+  {
+    name: "R8 recovery",
+    what: "a leader answers a follower's read before it has recovered",
+    file: SERVING,
+    find: "needsRound(id) || !hasRecovered(p)",
+    replace: "needsRound(id)",
+  },
+  {
+    name: "R8 pair",
+    what: "the leader and any other replica confirm a read",
+    file: SERVING,
+    find: "makesPhase2Quorum(membership, confirming.length)",
+    replace: "true",
+    tests: FOLLOWER_READS,
+  },
+  {
+    name: "R8 voters",
+    what: "the first voters confirm a follower's read",
+    file: SERVING,
+    find: "const { membership } = p;",
+    replace: "const membership = p.memberships.first;",
+    tests: FOLLOWER_READS,
+  },
+  {
+    name: "R8 relay",
+    what: "a relay passes on its own promise",
+    file: SERVING,
+    find: "{ ...m, hops:",
+    replace: "{ ...m, promised: p.acceptor.promised, hops:",
+    tests: FOLLOWER_READS,
+  },
+  {
+    name: "R8 relay counted",
+    what: "a relay counts in place of the origin",
+    file: SERVING,
+    find: "(isConfirmedByOrigin(p, m))",
+    replace: "(isConfirmedByOrigin(p, { ...m, origin: from }))",
+    tests: FOLLOWER_READS,
+  },
+  {
+    name: "R8 hidden votes",
+    what: "the read of A8 is answered without a heartbeat round",
+    file: SERVING,
+    find: "needsRound(id) || ",
+    replace: "",
+    tests: FOLLOWER_READS,
   },
   {
     name: "M32",

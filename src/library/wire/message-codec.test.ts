@@ -145,12 +145,13 @@ test("a message that is cut short or has extra bytes is rejected", () => {
   );
 });
 
-test("the fields for leases are read back, after the bytes that 0.2.0 knows", () => {
+test("the fields of later versions are read back, after the bytes that 0.2.0 knows", () => {
   const added: Record<string, object> = {
     prepare: { released: 65537 },
     heartbeat: { lease: { ms: 550, until: 2 ** 40 } },
     heartbeatAck: { leaseUntil: 2 ** 40 },
     transfer: { hadLease: true },
+    readIndex: { promised: 0 },
   };
   fc.assert(
     fc.property(message, (plain) => {

@@ -198,6 +198,7 @@ function encodeNumbers(message: NumberMessage, writer: ByteWriter): void {
       writer.varint(message.origin);
       writer.varint(message.id);
       writer.varint(message.hops);
+      if (message.promised !== undefined) writer.varint(message.promised + 1);
       break;
     case "readIndexReply":
       writer.varint(message.origin);
@@ -222,12 +223,12 @@ export function decodeMessage(bytes: Uint8Array): PeerMessage | null {
   const kind = KIND_OF.get(reader.u8());
   if (kind === undefined) return null;
   const fields = decodeFields(kind, reader);
-  const message = reader.atEnd ? fields : withLeaseFields(fields, reader);
+  const message = reader.atEnd ? fields : withLaterFields(fields, reader);
   return reader.failed || !reader.atEnd ? null : message;
 }
 
-/** These come last, and only from protocol version 5 on (V7). All of them are numbers from 1, like slots. */
-function withLeaseFields(message: PeerMessage, r: ByteReader): PeerMessage | null {
+/** These come last, and only from protocol version 5 or 8 on (V7). All of them are numbers from 1, like slots. */
+function withLaterFields(message: PeerMessage, r: ByteReader): PeerMessage | null {
   switch (message.kind) {
     case "prepare":
       return { ...message, released: readSlot(r) };
@@ -235,6 +236,8 @@ function withLeaseFields(message: PeerMessage, r: ByteReader): PeerMessage | nul
       return { ...message, lease: { ms: readSlot(r), until: readSlot(r) } };
     case "heartbeatAck":
       return { ...message, leaseUntil: readSlot(r) };
+    case "readIndex":
+      return { ...message, promised: readSlot(r) - 1 };
     case "transfer":
       return readBoolean(r) ? { ...message, hadLease: true } : null;
     default:

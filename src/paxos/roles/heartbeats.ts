@@ -30,7 +30,8 @@ export class Heartbeats {
   full = new Set<ReplicaId>();
   /** What each replica has synced, according to its acknowledgements at the current ballot. */
   synced = new Map<ReplicaId, Slot>();
-  /** The replicas that have acknowledged the latest round, in the order of their answers. */
+  /** The latest round that any replica has acknowledged, and those that have, in the order of their answers. */
+  answeredRound = 0;
   answered: ReplicaId[] = [];
   /** Until then, a round for reads need not go to every replica. */
   quorumOnlyUntil = 0;
@@ -83,13 +84,12 @@ export class Heartbeats {
   /** The same for a round that goes only to `quickestQuorum`. */
   beginForQuorum(now: number, interval: number): number {
     this.round += 1;
-    this.answered = [];
     this.nextAt = now + interval;
     return this.round;
   }
 
   /**
-   * The voters that were the first to acknowledge the latest round, as many as form a phase-2 quorum with `self`. Null
+   * The voters that were the first to acknowledge `answeredRound`, as many as form a phase-2 quorum with `self`. Null
    * if the next round must go to every replica.
    */
   quickestQuorum(now: number, membership: Membership, self: ReplicaId): ReplicaId[] | null {
@@ -113,7 +113,11 @@ export class Heartbeats {
     if (round > this.round || sent === undefined) return;
     if (round <= (this.acked.get(from) ?? 0)) return;
     this.acked.set(from, round);
-    if (round === this.round) this.answered.push(from);
+    if (round > this.answeredRound) {
+      this.answeredRound = round;
+      this.answered = [];
+    }
+    if (round === this.answeredRound) this.answered.push(from);
     this.#hear(from, sent.at);
     if (!said.damaged) this.asking.delete(from);
     else if (!this.asking.has(from)) this.asking.set(from, round);

@@ -21,6 +21,11 @@ export const OWN_READ = 0;
 /** Added to the id of a request for `OWN_READ`. Votes depend on its answer, so that must not depend on clocks. */
 const NEEDS_QUORUM = 2 ** 52;
 
+/** Whether only a heartbeat round may confirm the request with this id. */
+export function needsRound(id: number): boolean {
+  return id >= NEEDS_QUORUM;
+}
+
 /** The requests that a heartbeat round will confirm; `slot` was `chosenUpTo` when the round started. */
 export interface ReadRound {
   readonly round: number;
@@ -63,6 +68,8 @@ export class ReadIndexes {
   waiting: ReadRequest[] = [];
   /** At the leader: rounds in progress, oldest first. */
   rounds: ReadRound[] = [];
+  /** Whether requests carry this replica's promise, which older releases would not understand (R8). */
+  sendsPromise = false;
 
   constructor(incarnation: number) {
     assert(incarnation < 2 ** 20, "an incarnation fits 20 bits");
@@ -137,8 +144,8 @@ export class ReadIndexes {
   /** At the leader: removes and returns the waiting requests that a lease may answer. */
   takeForLease(): ReadRequest[] {
     const { waiting } = this;
-    this.waiting = waiting.filter(({ id }) => id >= NEEDS_QUORUM);
-    return waiting.filter(({ id }) => id < NEEDS_QUORUM);
+    this.waiting = waiting.filter(({ id }) => needsRound(id));
+    return waiting.filter(({ id }) => !needsRound(id));
   }
 
   /** At the leader: the heartbeat round `round` starts now and will confirm all waiting requests. */

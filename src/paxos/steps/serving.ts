@@ -1,8 +1,9 @@
-// Requests of clients, here or at other replicas: commands forwarded to the leader, and linearizable reads (R1, X1).
+// Requests of clients, here or elsewhere: commands forwarded to the leader, and linearizable reads (R1, R8, X1).
 
-import { OWN_READ, type ReadRequest } from "../roles/read-indexes.js";
+import { needsRound, OWN_READ, type ReadRequest } from "../roles/read-indexes.js";
 import type { PaxosState } from "../roles/state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
+import { makesPhase2Quorum } from "../terms/membership.js";
 import type {
   ForwardedMessage,
   ForwardMessage,
@@ -19,6 +20,8 @@ import { renewBallot } from "./renewing.js";
 /** The most replicas that a request may pass through on its way to the leader. */
 const HOPS = 4;
 const ANNOUNCE_MS = 2;
+/** Beyond so many heartbeat rounds in progress, reads wait for one to end, and share the next. */
+const READ_ROUNDS = 4;
 
 /** Passes the clients' commands and reads to the leader, which may be this replica. */
 export function handOver(p: PaxosState, now: number, out: Outbox): void {
@@ -39,7 +42,9 @@ export function handOver(p: PaxosState, now: number, out: Outbox): void {
     out.send([way], { kind: "forward", commands, hops: 1 });
   }
   const id = reads.begin(election.leaderBallot, way, now);
-  if (id !== 0) out.send([way], { kind: "readIndex", origin: p.self, id, hops: 1 });
+  if (id === 0) return;
+  const request: ReadIndexMessage = { kind: "readIndex", origin: p.self, id, hops: 1 };
+  out.send([way], reads.sendsPromise ? { ...request, promised: p.acceptor.promised } : request);
 }
 
 export function onForward(p: PaxosState, from: ReplicaId, m: ForwardMessage, out: Outbox): void {
@@ -114,12 +119,26 @@ export function announceTo(p: PaxosState, origin: ReplicaId, now: number, out: O
 
 export function onReadIndex(p: PaxosState, from: ReplicaId, m: ReadIndexMessage, out: Outbox): void {
   if (p.isLeading) {
-    p.reads.enqueue({ via: from, origin: m.origin, id: m.id });
+    const request = { via: from, origin: m.origin, id: m.id };
+    if (isConfirmedByOrigin(p, m)) answerRead(p, request, p.learner.chosenUpTo, out);
+    else p.reads.enqueue(request);
     return;
   }
   const way = p.election.way;
   if (way === 0 || way === from || m.hops >= HOPS) return;
-  out.send([way], { kind: "readIndex", origin: m.origin, id: m.id, hops: m.hops + 1 });
+  out.send([way], { ...m, hops: m.hops + 1 });
+}
+
+/**
+ * R8: a request says of its origin what an acknowledged heartbeat would. If the origin and this leader are a phase-2
+ * quorum, any higher ballot needs a promise from one of them, and neither had given it when the reads began.
+ */
+function isConfirmedByOrigin(p: PaxosState, { origin, id, promised }: ReadIndexMessage): boolean {
+  if (promised === undefined || promised > p.proposer.ballot) return false;
+  if (needsRound(id) || !hasRecovered(p)) return false;
+  const { membership } = p;
+  const confirming = membership.voters.filter((voter) => voter === p.self || voter === origin);
+  return makesPhase2Quorum(membership, confirming.length);
 }
 
 export function onReadIndexReply(
@@ -166,10 +185,10 @@ function hasRecovered(p: PaxosState): boolean {
   return proposer.phaseOne.isCovered(slot + 1, p.membership);
 }
 
-/** R1: starts a heartbeat round for the waiting reads. Only one round is in progress at a time. */
+/** R1: starts a heartbeat round for the waiting reads. Those in progress began too early to confirm them. */
 export function startReadRound(p: PaxosState, now: number, out: Outbox): void {
   const { reads, learner } = p;
-  if (!p.isLeading || reads.waiting.length === 0 || reads.rounds.length > 0) return;
+  if (!p.isLeading || reads.waiting.length === 0 || reads.rounds.length >= READ_ROUNDS) return;
   if (!hasRecovered(p)) return;
   const slot = learner.chosenUpTo;
   sendReadRound(p, now, out);

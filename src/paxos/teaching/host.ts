@@ -1,6 +1,7 @@
 // Runs a core on a simulated disk, for the playground and the tests: starts, turns, syncs, crashes, and catch-up from
 // the log. A subclass adds the clock, the network and the state machine, and decides when the disk syncs.
 import { assert } from "../../base/assert.js";
+import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { encodeUtf8 } from "../../base/utf8.js";
 import { Paxos } from "../paxos.js";
 import type { CoreOptions } from "../roles/state.js";
@@ -101,6 +102,7 @@ export abstract class Host {
     const { alive, now } = this;
     this.lastTurn += 1;
     const outbox = new Outbox(this.lastTurn);
+    alive.step({ kind: "protocolVersion", version: PROTOCOL_VERSION }, now, outbox);
     alive.step({ kind: "leaseTerms", terms: this.leaseTerms }, now, outbox);
     for (const event of events) alive.step(event, now, outbox);
     alive.endTurn(now, outbox);

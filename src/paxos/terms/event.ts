@@ -53,6 +53,8 @@ export type Event =
   | { readonly kind: "saveRoster"; readonly value: Value }
   /** From now on this replica asks for such leases whenever it leads; null, as at the start: for none (R2). */
   | { readonly kind: "leaseTerms"; readonly terms: LeaseTerms | null }
+  /** All members know this version of the protocol, so its messages may be sent from now on (V7). */
+  | { readonly kind: "protocolVersion"; readonly version: number }
   /** A digest of this replica's state after `slot`. Sent for every slot at which digests are compared. */
   | { readonly kind: "digest"; readonly slot: Slot; readonly digest: number }
   /** This replica's state is wrong, and that of `members` is right (C1 to C3). */

@@ -168,6 +168,8 @@ export interface ReadIndexMessage {
   readonly origin: ReplicaId;
   readonly id: number;
   readonly hops: number;
+  /** What `origin` had promised after its reads began (R8). Only from protocol version 8 on. */
+  readonly promised?: Ballot;
 }
 
 export interface ReadIndexReplyMessage {

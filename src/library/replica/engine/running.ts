@@ -381,6 +381,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.#path.subscribe(() => this.#noteVersion());
     this.#path.subscribe(() => this.#noteLease());
     this.#noteLease();
+    this.#path.post({ kind: "protocolVersion", version: this.#version });
   }
 
   #listenToStorage(): void {
@@ -499,6 +500,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     if (version <= this.#version) return;
     this.#version = version;
     opened.noteVersion(version);
+    this.#path.post({ kind: "protocolVersion", version });
   }
 
   #noteLease(): void {
