@@ -53,6 +53,11 @@ export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" |
   readonly idleTransactionMs?: number | undefined;
   /** Milliseconds after which a statement fails with `SQLITE_INTERRUPT`, except in `exclusively`. Default: 30,000. */
   readonly statementTimeoutMs?: number | undefined;
+  /**
+   * Lets reads of this process miss what other replicas have committed in the last so many milliseconds, and so need no
+   * round trip; see `catchUp`. Not for the port, transactions that may write, or `exclusively`. Default: 0.
+   */
+  readonly maxAgeMs?: number | undefined;
   /** A statement that runs for so many milliseconds is reported to `logger`, without its values. Default: 1,000. */
   readonly slowStatementMs?: number | undefined;
 }
@@ -96,6 +101,11 @@ export interface ReplicatedDatabase
    */
   applyPrismaMigrations(folder: string | { readonly href: string }): Promise<string[]>;
   /**
+   * For `maxAgeMs`: resolves when all later reads on this replica see what was committed before the call. Rejects with
+   * `Unavailable` if there is no majority.
+   */
+  catchUp(): Promise<void>;
+  /**
    * The results of `query`: one now, and one after each commit on any replica that may have changed one of `tables`.
    * It runs only while you wait for the next result, so you may miss states, but never the latest one. The same result
    * can come twice. It waits out a loss of the majority, throws any other error of `query`, and ends with `close`.
@@ -120,6 +130,7 @@ const OPTIONS = [
   "busyTimeoutMs",
   "idleTransactionMs",
   "statementTimeoutMs",
+  "maxAgeMs",
   "slowStatementMs",
 ];
 
@@ -134,6 +145,7 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     busyTimeoutMs = 15_000,
     idleTransactionMs = 5000,
     statementTimeoutMs = 30_000,
+    maxAgeMs = 0,
     slowStatementMs = 1000,
     ...rest
   } = options;
@@ -145,6 +157,7 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     busyTimeoutMs: wholeNumber("busyTimeoutMs", busyTimeoutMs, MAX_TIMER_MS),
     idleTransactionMs: wholeNumber("idleTransactionMs", idleTransactionMs, MAX_TIMER_MS),
     statementTimeoutMs: wholeNumber("statementTimeoutMs", statementTimeoutMs, MAX_TIMER_MS),
+    maxAgeMs: maxAgeMs === 0 ? 0 : wholeNumber("maxAgeMs", maxAgeMs, MAX_TIMER_MS),
     slowStatementMs: wholeNumber("slowStatementMs", slowStatementMs, MAX_TIMER_MS),
   };
   if (rest.dataDir === IN_MEMORY) return start(rest, timeouts).database;
@@ -201,6 +214,7 @@ function start(
   );
   const database = Object.assign(facade, {
     sqlite3: sqlite3Of(sessions),
+    catchUp: () => sessions.context.catchUp(),
     watch<T>(query: () => T | PromiseLike<T>, given: DatabaseWatchOptions = {}) {
       checkWatch(query, given);
       return watch(sessions.context, query, given.tables ?? null, given.signal);

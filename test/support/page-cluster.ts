@@ -54,6 +54,8 @@ export interface PageLife {
 export interface Executed {
   readonly entry: Entry;
   readonly isApplied: boolean;
+  /** When the first replica has executed it. */
+  readonly at: number;
 }
 
 export interface PageClusterOptions {
@@ -196,7 +198,8 @@ export class PageCluster {
         lastSlot = slot;
         const known = this.#results.get(`${slot}.${place}`);
         this.#results.set(`${slot}.${place}`, isApplied);
-        if (known === undefined) this.log.push({ entry: machine.decode(payload), isApplied });
+        if (known === undefined)
+          this.log.push({ entry: machine.decode(payload), isApplied, at: this.time.now() });
         else if (known !== isApplied)
           this.fail(new Error(`agreement: replica ${id} differs in slot ${slot}`));
       },

@@ -46,6 +46,7 @@ export class Faults {
       stall: () => this.#stall(id),
       cut: () => this.#cut(id),
       loseCommit: () => this.#loseCommit(),
+      delayCommits: () => this.#delayCommits(),
       catchUp: () => this.#catchUpBetweenPieces(id),
       fill: () => Promise.all((dice.chance(0.3) ? ids : [id]).map((each) => this.#fill(each))),
       refuse: () => this.#refuseWrites(id),
@@ -59,6 +60,7 @@ export class Faults {
         stall: 1,
         cut: 2,
         loseCommit: 4,
+        delayCommits: 2,
         catchUp: 2,
         fill: 3,
         refuse: 2,
@@ -136,6 +138,22 @@ export class Faults {
     );
     await this.#world.sleep(this.#dice.pick([0.8, 1.1, 1.1]) * REQUEST_TIMEOUT_MS);
     this.#world.heal();
+  }
+
+  /** Later entries overtake a commit, and its replica may die before it has sent it. */
+  async #delayCommits(): Promise<void> {
+    const isOfRows = (entry: Entry): boolean => entry.kind === "commit" && entry.tables !== null;
+    for (let i = 0; i < 3; i += 1)
+      await this.#beforeProposal(isOfRows, () => this.#world.sleep(this.#dice.pick([5, 50, 700])));
+    let victim = 0;
+    await this.#beforeProposal(isOfRows, (id) => {
+      victim = id;
+      return this.#world.sleep(100);
+    });
+    if (victim === 0) return;
+    this.#world.kill(victim);
+    await this.#last();
+    this.#world.start(victim);
   }
 
   /** A replica that has been away for long comes back in the middle of a large transaction. */

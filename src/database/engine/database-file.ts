@@ -56,7 +56,7 @@ export class DatabaseFile implements VfsFile {
 
   write(position: number, bytes: Uint8Array): void {
     this.#hasWritten = true;
-    this.#draft.overlay.write(position, bytes);
+    this.#draft.write(position, bytes);
   }
 
   truncate(size: number): void {

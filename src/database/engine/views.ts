@@ -2,6 +2,9 @@
 import { type BlockSource, readBytes, type Snapshot, type StateId } from "../pages/blocks.js";
 import type { Overlay } from "../pages/changes/overlay.js";
 
+/** In SQLite's header, a number that changes with the schema. */
+const SCHEMA_COOKIE_AT = 40;
+
 export interface View {
   /** Views with the same state have the same committed bytes. */
   readonly state: string;
@@ -24,6 +27,8 @@ export class Draft implements View {
   readonly id: StateId;
   readonly overlay: Overlay;
   commits = 0;
+  /** Whether a connection has kept something of it beside its cache, such as temporary rows. */
+  hasLeftState = false;
   /** Those that may have changed; null if any may have. */
   tables: Set<string> | null = new Set();
 
@@ -42,5 +47,17 @@ export class Draft implements View {
 
   read(position: number, into: Uint8Array): number {
     return this.overlay.read(position, into);
+  }
+
+  write(position: number, bytes: Uint8Array): void {
+    // ANALYZE and some pragmas change the schema too, so their first word does not tell.
+    if (position === 0 && this.tables !== null && this.#hasOtherSchema(bytes)) this.tables = null;
+    this.overlay.write(position, bytes);
+  }
+
+  #hasOtherSchema(header: Uint8Array): boolean {
+    const cookie = new Uint8Array(4);
+    this.read(SCHEMA_COOKIE_AT, cookie);
+    return cookie.some((byte, i) => byte !== header[SCHEMA_COOKIE_AT + i]);
   }
 }

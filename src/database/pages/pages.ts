@@ -6,6 +6,7 @@ import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
 import type { BlockSource, Snapshot } from "./blocks.js";
 import type { ScratchDisk, TemporaryFile } from "./files/disk.js";
 import { type PageReplica, storeOf } from "./machine.js";
+import { Chain } from "./proposing/chain.js";
 import { commit, discardAbandoned, type Outcome, type Proposal } from "./proposing/commit.js";
 import { answerAboutRoom } from "./proposing/room.js";
 import type { SharedFile } from "./sharing/link.js";
@@ -14,9 +15,11 @@ import type { PageStore } from "./store.js";
 
 export class Pages implements BlockSource, ScratchDisk {
   readonly #replica: PageReplica;
+  readonly chain: Chain;
 
   constructor(replica: PageReplica) {
     this.#replica = replica;
+    this.chain = new Chain(replica);
     answerAboutRoom(replica);
     discardAbandoned(replica).catch((error: Error) => replica.fail(error));
   }
@@ -37,6 +40,11 @@ export class Pages implements BlockSource, ScratchDisk {
   /** Only while the replica is readable. */
   get changes(): TableChanges {
     return this.#store.state.changes;
+  }
+
+  /** The version with which this replica has started, or has installed another's state. Only while it is readable. */
+  get firstVersion(): number {
+    return this.#store.state.table.memory.firstVersion;
   }
 
   /** Like `current`, but its blocks can be read until `release`. */

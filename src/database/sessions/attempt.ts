@@ -1,9 +1,10 @@
-// One attempt to make the next state, in a writer's turn: it pins the present state, runs tasks on a draft of it in a
-// worker, proposes the changes, and tells the worker how that has ended.
+// One attempt to make the next state, in a writer's turn: it pins the present state, runs tasks in a worker on a draft
+// on top of that and of the commits in flight, and proposes the changes.
 import { assert } from "../../base/assert.js";
 import { SqlError } from "../../sqlite/database/statements/sql-error.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
-import type { Changes } from "../pages/changes/overlay.js";
+import { type Link, stateAfter } from "../pages/changes/links.js";
+import type { Outcome, Proposal } from "../pages/proposing/commit.js";
 import type { Ran, Task } from "../threads/messages.js";
 import type { TaskClient } from "../threads/signals.js";
 import type { Thread } from "../threads/thread.js";
@@ -14,7 +15,7 @@ export class Skipped extends SqlError {
   constructor() {
     super(
       "SQLITE_BUSY",
-      "another replica has written meanwhile, because this one had lost the write lock: nothing was written, so run the transaction again",
+      "the transaction has lost the write lock, or has seen a commit that got lost: nothing was written, so run the transaction again",
     );
   }
 }
@@ -23,11 +24,24 @@ const ID_BYTES = 8;
 const LONG_MIGRATION =
   "a statement in exclusively() has run for longer than statementTimeoutMs, and all writers wait for it: if it is stuck, restart this process";
 
+/** The turn in which an attempt runs. */
+export interface Turn {
+  /** Whether another writer of this replica comes next. */
+  readonly isFollowed: boolean;
+  /** Lets the next writer begin. */
+  leave(): void;
+}
+
 export class Attempt {
   readonly #context: Context;
   readonly id: StateId;
+  readonly #pinned: Snapshot;
+  readonly #ahead: readonly Link[];
+  /** The state after those links. */
   readonly base: Snapshot;
   readonly thread: Thread;
+  #hasRun = false;
+  #isSettled = false;
   #isApplied = false;
   #hasEnded = false;
 
@@ -35,18 +49,25 @@ export class Attempt {
   constructor(context: Context, home: Thread | null) {
     this.#context = context;
     this.id = context.replica.options.randomHex(ID_BYTES);
-    this.base = context.pages.pin();
+    this.#pinned = context.pages.pin();
+    this.#ahead = context.chain.ahead;
+    this.base = stateAfter(this.#pinned, this.#ahead);
     try {
       this.thread = context.threads.takeWriter(home);
     } catch (error) {
-      context.pages.release(this.base);
+      context.pages.release(this.#pinned);
       throw error;
     }
   }
 
   run(tasks: readonly Task[], clients: readonly TaskClient[]): Promise<Ran> {
     assert(!this.#hasEnded, "an attempt runs only in its turn");
-    const running = this.thread.run({ kind: "run", snapshot: this.base, draft: this.id, tasks }, clients);
+    const ahead = this.#hasRun ? [] : this.#ahead;
+    this.#hasRun = true;
+    const running = this.thread.run(
+      { kind: "run", snapshot: this.#pinned, draft: this.id, ahead, tasks },
+      clients,
+    );
     if (!clients.some(({ isUnlimited }) => isUnlimited)) return running;
     const context = this.#context;
     const { clock } = context.replica;
@@ -59,34 +80,53 @@ export class Attempt {
     });
   }
 
-  /** Resolves when the entry has been applied here. After any error but `OutcomeUnknown`, nothing is written. */
-  commit(changes: Changes, tables: string[] | null): Promise<void> {
-    return this.#context.gate.refreshing(this.#propose(changes, tables));
+  /** Rule 8: call this before a client learns of an error. Rejects unless what it has run on top of is applied. */
+  async confirmBase(): Promise<void> {
+    if (!(await this.#context.chain.confirm(this.#ahead))) throw new Skipped();
   }
 
-  async #propose(changes: Changes, tables: string[] | null): Promise<void> {
+  /**
+   * Resolves when the base and the changes of the last run have been applied here. After any error but
+   * `OutcomeUnknown`, nothing is written. If others can run on top of it meanwhile, it ends, and leaves its turn.
+   */
+  async finish({ changes, tables, isSettled }: Ran, turn: Turn): Promise<void> {
+    const { chain, gate } = this.#context;
+    this.#isSettled = isSettled;
+    const proposal = changes && { changes, id: this.id, tables, nextPiece: () => this.thread.nextPiece() };
+    if (!isSettled || gate.isExclusive || (changes !== null && !chain.hasRoomFor(changes))) {
+      await this.confirmBase();
+      return proposal === null ? undefined : gate.refreshing(this.#commitAlone(proposal));
+    }
+    const finished =
+      proposal === null
+        ? this.confirmBase()
+        : gate.refreshing(chain.append(this.#ahead, proposal, turn.isFollowed).then(checkApplied));
+    this.end();
+    turn.leave();
+    return finished;
+  }
+
+  async #commitAlone(proposal: Proposal): Promise<void> {
     const { gate, pages } = this.#context;
     const exclusion = gate.exclusionFor({ base: this.base.id });
-    const outcome = await pages.commit({
-      changes,
-      id: this.id,
-      tables,
-      nextPiece: () => this.thread.nextPiece(),
-    });
-    if (outcome.kind === "skipped") throw new Skipped();
-    if (outcome.kind === "noRoom") throw new SqlError("SQLITE_FULL", outcome.message);
-    if (outcome.kind === "refused") throw outcome.error;
-    if (exclusion !== null) exclusion.mayHaveWritten = true;
-    if (outcome.kind === "unknown") throw outcome.error;
+    const outcome = await pages.commit(proposal);
+    if (exclusion !== null && ["applied", "unknown"].includes(outcome.kind)) exclusion.mayHaveWritten = true;
+    checkApplied(outcome);
     if (exclusion !== null) exclusion.expected = this.id;
     this.#isApplied = true;
   }
 
   end(): void {
-    assert(!this.#hasEnded, "an attempt ends once");
+    if (this.#hasEnded) return;
     this.#hasEnded = true;
-    this.thread.tell({ kind: "settle", isApplied: this.#isApplied });
-    this.#context.pages.release(this.base);
+    if (!this.#isSettled) this.thread.tell({ kind: "settle", isApplied: this.#isApplied });
+    this.#context.pages.release(this.#pinned);
     this.#context.threads.release(this.thread);
   }
+}
+
+function checkApplied(outcome: Outcome): void {
+  if (outcome.kind === "skipped") throw new Skipped();
+  if (outcome.kind === "noRoom") throw new SqlError("SQLITE_FULL", outcome.message);
+  if ("error" in outcome) throw outcome.error;
 }

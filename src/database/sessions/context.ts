@@ -6,19 +6,24 @@ import { type GateAccess, WriteGate } from "../../sqlite/database/sessions/write
 import { refused } from "../../sqlite/database/statements/sql-error.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
 import type { Pages } from "../pages/pages.js";
+import type { Chain } from "../pages/proposing/chain.js";
 import { InPlace } from "../threads/in-place.js";
 import type { ThreadPlatform } from "../threads/port.js";
 import { ThreadPool } from "../threads/thread-pool.js";
+import { Freshness } from "./freshness.js";
 import { Observations } from "./observations.js";
 
 export interface SessionTimeouts extends Timeouts {
   readonly statementTimeoutMs: number;
+  readonly maxAgeMs?: number;
 }
 
 export class Context implements GateAccess {
   readonly replica: SomeReplica;
   readonly pages: Pages;
   readonly timeouts: SessionTimeouts;
+  readonly chain: Chain;
+  readonly #freshness: Freshness;
   readonly gate: WriteGate;
   readonly threads: ThreadPool;
   readonly inPlace: InPlace;
@@ -37,12 +42,19 @@ export class Context implements GateAccess {
     this.replica = replica;
     this.pages = pages;
     this.timeouts = timeouts;
+    this.chain = pages.chain;
     this.gate = new WriteGate(this, timeouts.busyTimeoutMs);
     this.threads = new ThreadPool(
       { platform, clock, report: (fault, cause) => replica.report(fault, cause) },
       timeouts.busyTimeoutMs,
     );
     this.inPlace = new InPlace(platform, clock);
+    this.#freshness = new Freshness(replica, pages, timeouts.maxAgeMs ?? 0);
+    this.#freshness
+      .keepUp(() => this.refusalOfWitness !== null)
+      .catch((error: unknown) =>
+        replica.report("this replica no longer keeps itself fresh for maxAgeMs", error),
+      );
   }
 
   get refusalOfWitness(): Error | null {
@@ -58,7 +70,7 @@ export class Context implements GateAccess {
 
   catchUp(): Promise<void> {
     const refusal = this.refusalOfWitness;
-    return refusal === null ? this.replica.catchUp() : Promise.reject(refusal);
+    return refusal === null ? this.#freshness.catchUp() : Promise.reject(refusal);
   }
 
   /** Pins a state that has all that was committed before the call. */
@@ -70,6 +82,11 @@ export class Context implements GateAccess {
       this.unconfirmedReads += 1;
       throw error;
     }
+  }
+
+  /** The same, but the state may be as old as `maxAgeMs` allows. */
+  pinRecent(): Promise<Snapshot> {
+    return this.#freshness.isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
   }
 
   newStream(): number {

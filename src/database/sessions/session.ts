@@ -10,6 +10,7 @@ import { sqlErrorOf } from "../../sqlite/database/sessions/sessions.js";
 import { busy, clientHasGone, idleForTooLong, SqlError } from "../../sqlite/database/statements/sql-error.js";
 import type { Mode } from "../engine/connection.js";
 import type { StreamValues } from "../engine/stream-values.js";
+import type { Snapshot } from "../pages/blocks.js";
 import { errorOf, type Form, type Task, type TaskResult } from "../threads/messages.js";
 import { plainQuery } from "../threads/runner.js";
 import { FatalTask, type Thread } from "../threads/thread.js";
@@ -222,7 +223,7 @@ export class Session {
         throw new SqlError("SQLITE_ERROR", "cannot start a transaction within a transaction");
       // Even a deferred transaction takes its turn now: if it waited until its first write, its reads could be stale.
       if (kind === "begin") await this.#beginWriting(true);
-      else this.#transaction = new ReadOnlyTransaction(await this.#context.pinLatest());
+      else this.#transaction = new ReadOnlyTransaction(await this.#pin(true));
       return null;
     }
     if (transaction?.kind === "readOnly") {
@@ -294,7 +295,8 @@ export class Session {
   async #read(task: Task, createsTemporary = false): Promise<TaskResult> {
     const context = this.#context;
     const pinned = this.#transaction?.kind === "readOnly" ? this.#transaction.snapshot : null;
-    const read = { task, snapshot: pinned ?? (await context.pinLatest()), client: this };
+    const onlyReads = task.mode === "readOnly" || (task.form !== "whole" && this.#home === null);
+    const read = { task, snapshot: pinned ?? (await this.#pin(onlyReads)), client: this };
     try {
       const done = await (this.#home !== null || createsTemporary
         ? readOn(context, context.threads.takeWriter(this.#home), read)
@@ -305,6 +307,12 @@ export class Session {
     } finally {
       if (pinned === null) context.pages.release(read.snapshot);
     }
+  }
+
+  #pin(onlyReads: boolean): Promise<Snapshot> {
+    const context = this.#context;
+    const mayBeOld = onlyReads && this.#origin !== "port" && !context.gate.isExclusive;
+    return mayBeOld ? context.pinRecent() : context.pinLatest();
   }
 
   /** While a migrator has foreign keys off, a table may be half rebuilt, and what others wrote to it would be lost. */
@@ -357,10 +365,13 @@ export class Session {
     let isCommitting = false;
     try {
       rebuild?.beforeStep(attempt.base.id);
-      const { results, changes, tables } = await attempt.run([task], [this]);
-      const result = results[0]!;
-      isCommitting = changes !== null;
-      if (changes !== null) await attempt.commit(changes, tables);
+      const ran = await attempt.run([task], [this]);
+      const result = ran.results[0]!;
+      isCommitting = ran.changes !== null;
+      const leave = rebuild === null && this.#origin !== "migrator" ? () => this.#leaveTurn() : () => {};
+      if (result.binding !== "transaction")
+        await attempt.finish(ran, { isFollowed: this.#writers.isFollowed, leave });
+      else if (result.failure !== null) await attempt.confirmBase();
       rebuild?.afterStep(isCommitting ? attempt.id : attempt.base.id, result.failure === null);
       this.#adopt(doneOn(attempt.thread, task, result));
       if (result.binding === "transaction") return result;

@@ -42,8 +42,16 @@ export class Writers extends WriterQueue<Task, Done> {
     return false;
   }
 
-  protected async writeGroup(): Promise<void> {
-    const group = this.#takeGroup();
+  /** Whether the turn after this one will be another of this replica. */
+  get isFollowed(): boolean {
+    return this.queue.length > 0 && !this.#context.gate.lock.isShareOver;
+  }
+
+  protected writeGroup(): Promise<void> {
+    return new Promise((leave, fail) => void this.#write(this.#takeGroup(), leave).then(leave, fail));
+  }
+
+  async #write(group: Waiting[], leave: () => void): Promise<void> {
     let attempt: Attempt | undefined;
     let results: readonly TaskResult[] = [];
     try {
@@ -55,7 +63,7 @@ export class Writers extends WriterQueue<Task, Done> {
       results = ran.results;
       if (results.length < group.length) this.putBack(group.splice(results.length));
       if (ran.changes === null) await this.#checkLatest(attempt);
-      else await attempt.commit(ran.changes, ran.tables);
+      else await attempt.finish(ran, { isFollowed: this.isFollowed, leave });
       for (const [i, { batch, resolve }] of group.entries())
         resolve(doneOn(attempt.thread, batch, results[i]!));
     } catch (error) {
@@ -83,8 +91,9 @@ export class Writers extends WriterQueue<Task, Done> {
   }
 
   /** Without an entry, the log does not check the base. */
-  async #checkLatest({ base }: Attempt): Promise<void> {
-    await this.#context.catchUp();
+  async #checkLatest(attempt: Attempt): Promise<void> {
+    const { base } = attempt;
+    await Promise.all([attempt.confirmBase(), this.#context.catchUp()]);
     if (this.#context.position !== base.id) throw new Skipped();
   }
 

@@ -1,5 +1,6 @@
 // The connections of one thread: a spare one, and those that streams are bound to. Rule: a connection that has seen a
-// commit of the draft sees no other state unless that was applied. Its schema could pass for that of the other state.
+// commit of the draft sees no other state unless that was applied, or has changed only rows. Its schema could pass for
+// that of the other state.
 import { assert } from "../../base/assert.js";
 import { orError } from "../../sqlite/database/statements/sql-error.js";
 import { Connection } from "../engine/connection.js";
@@ -45,6 +46,8 @@ export class Connections {
     const { view } = connection.file;
     if (view instanceof Draft && view.commits > 0) this.#sawDraft.add(connection);
     const binding = bindingOf(connection);
+    if (view instanceof Draft && binding !== "transaction" && !connection.isReusable)
+      view.hasLeftState = true;
     this.#bound.delete(stream);
     if (binding === "transaction" || binding === "temporary") this.#bound.set(stream, connection);
     else if (binding === "none" && connection.isReusable && this.#spare === null) this.#spare = connection;

@@ -7,6 +7,7 @@ import { extendedNameOf } from "../engine/codes.js";
 import type { Mode } from "../engine/connection.js";
 import type { StreamValues } from "../engine/stream-values.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
+import type { Link } from "../pages/changes/links.js";
 import type { Changes, Piece } from "../pages/changes/overlay.js";
 
 /**
@@ -56,6 +57,8 @@ export interface Run {
   readonly snapshot: Snapshot;
   /** With the write lock: the id of the next state. The draft is sealed as soon as no transaction is open on it. */
   readonly draft: StateId | null;
+  /** With the first run of a draft: the commits in flight that lie between it and the snapshot. */
+  readonly ahead?: readonly Link[];
   readonly tasks: readonly Task[];
 }
 
@@ -66,6 +69,8 @@ export interface Ran {
   /** Null unless the draft was sealed, and has any. */
   readonly changes: Changes | null;
   readonly tables: string[] | null;
+  /** The worker is done with the draft, and needs no `settle`: its connections do not depend on the outcome. */
+  readonly isSettled: boolean;
   /** The engine's memory has grown, and it never shrinks. */
   readonly isBloated: boolean;
 }

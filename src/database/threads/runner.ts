@@ -11,6 +11,7 @@ import type { EngineHost } from "../engine/vfs.js";
 import { Draft, snapshotView, type View } from "../engine/views.js";
 import type { WasmModule } from "../engine/wasm.js";
 import type { BlockSource } from "../pages/blocks.js";
+import { LinkedBlocks, stateAfter } from "../pages/changes/links.js";
 import { Overlay } from "../pages/changes/overlay.js";
 import type { ScratchDisk } from "../pages/files/disk.js";
 import { ScratchFile } from "../pages/files/scratch-file.js";
@@ -51,11 +52,13 @@ export class Runner {
   readonly #signals: Signals | null;
   readonly #engine: Engine;
   readonly #connections: Connections;
+  readonly #linked: LinkedBlocks;
   #draft: Draft | null = null;
 
   constructor(host: RunnerHost, signals: Signals | null) {
     this.#host = host;
     this.#signals = signals;
+    this.#linked = new LinkedBlocks(host.blocks);
     this.#engine = new Engine(
       host.module,
       {
@@ -78,11 +81,15 @@ export class Runner {
         this.#connections.drop(message.stream);
         return null;
       case "settle":
-        if (this.#draft !== null) this.#connections.settle(this.#draft, message.isApplied);
-        this.#draft?.overlay.close();
-        this.#draft = null;
+        this.#settle(message.isApplied);
         return null;
     }
+  }
+
+  #settle(isApplied: boolean): void {
+    if (this.#draft !== null) this.#connections.settle(this.#draft, isApplied);
+    this.#draft?.overlay.close();
+    this.#draft = null;
   }
 
   /** Frees its files, as the end of a real thread does. */
@@ -106,19 +113,24 @@ export class Runner {
       "an open transaction has a draft of its own",
     );
     const sealed = view instanceof Draft && !isOpen ? view : null;
-    return orFailed(() => ({
-      kind: "ran",
-      results,
-      changes: sealed?.overlay.seal() ?? null,
-      tables: sealed?.tables ? [...sealed.tables] : null,
-      isBloated: this.#engine.instance.bytes.length > BLOATED_BYTES,
-    }));
+    return orFailed(() => {
+      const changes = sealed?.overlay.seal() ?? null;
+      const tables = sealed?.tables ? [...sealed.tables] : null;
+      // If only rows get lost, the VFS notices that by the id of the next state.
+      const isSettled = tables !== null && !sealed!.hasLeftState && changes?.first.isLast !== false;
+      if (isSettled) this.#settle(true);
+      const isBloated = this.#engine.instance.bytes.length > BLOATED_BYTES;
+      return { kind: "ran", results, changes, tables, isSettled, isBloated };
+    });
   }
 
-  #viewFor({ snapshot, draft }: Run): View {
+  #viewFor({ snapshot, draft, ahead = [] }: Run): View {
     const { blocks, disk, sizes } = this.#host;
     if (draft === null) return snapshotView(blocks, snapshot);
-    this.#draft ??= new Draft(draft, new Overlay(blocks, snapshot, disk, sizes));
+    this.#draft ??= new Draft(
+      draft,
+      new Overlay(this.#linked.after(snapshot, ahead), stateAfter(snapshot, ahead), disk, sizes),
+    );
     assert(this.#draft.id === draft, "a draft is settled before the next begins");
     return this.#draft;
   }

@@ -35,6 +35,8 @@ export interface Transaction {
   readonly stream: object;
   /** How many entries had committed when it began. */
   readonly from: number;
+  /** How many of them it must see if it only reads. */
+  readonly readsFrom: number;
   readonly seen: Seen[];
   readonly sightings: Sighting[];
   /** The statements of its last call, if a fault has ended that, and whether the error says that nothing is written. */
@@ -55,24 +57,30 @@ export function marked(client: number, sql: string): string {
 
 export class History {
   readonly #log: readonly Executed[];
+  readonly #oldestAllowed: () => number;
   readonly #transactions: Transaction[] = [];
   /** A client has one at a time. */
   readonly #latest = new Map<number, Transaction>();
   readonly #connections = new Map<object, NativeConnection>();
   #sightings = 0;
 
-  constructor(log: readonly Executed[]) {
+  /** `oldestAllowed` gives the time up to which a read that begins now must see all commits. */
+  constructor(log: readonly Executed[], oldestAllowed: () => number) {
+    this.#oldestAllowed = oldestAllowed;
     this.#log = log;
   }
 
-  get #commits(): CommitEntry[] {
-    return this.#log.flatMap(({ entry, isApplied }) => (isApplied && entry.kind === "commit" ? entry : []));
+  commitsUntil(time = Number.POSITIVE_INFINITY): CommitEntry[] {
+    return this.#log.flatMap(({ entry, isApplied, at }) =>
+      isApplied && at <= time && entry.kind === "commit" ? entry : [],
+    );
   }
 
   begin(client: number, stream: object): Transaction {
     const transaction: Transaction = {
       stream,
-      from: this.#commits.length,
+      from: this.commitsUntil().length,
+      readsFrom: this.commitsUntil(this.#oldestAllowed()).length,
       seen: [],
       sightings: [],
       lost: null,
@@ -90,7 +98,7 @@ export class History {
 
   /** Call this once, when all clients have ended. It leaves the final state in a new file at `path`. */
   check(path: string): void {
-    const commits = this.#commits;
+    const commits = this.commitsUntil();
     const states = [FIRST_ID, ...commits.map(({ id }) => id)];
     const placed = this.#transactions.flatMap((each) => place(each, states) ?? []);
     placed.sort((a, b) => a.sighting.order - b.sighting.order);
@@ -150,7 +158,7 @@ export class History {
 
 /** Null for a transaction that has neither seen nor changed anything. */
 function place(transaction: Transaction, states: readonly StateId[]): Placed | null {
-  const { sightings, seen, lost, from } = transaction;
+  const { sightings, seen, lost, from, readsFrom } = transaction;
   const isApplied = ({ draft }: Sighting): boolean => draft !== null && states.includes(draft);
   const check = (isRight: boolean, problem: string): void => {
     if (!isRight) assert.fail(`${problem}: ${described(transaction)}`);
@@ -165,8 +173,22 @@ function place(transaction: Transaction, states: readonly StateId[]): Placed | n
     lost !== null || !sighting.result.hasCommitted || commits.length === 1,
     "keepsCommits: it is not in the log",
   );
-  check(states.indexOf(sighting.base) >= from, "seesLatest: it has run on an earlier state than its start");
+  if (!states.includes(sighting.base)) {
+    check(!knowsItsEnd(transaction), "waitsForBase: it has run on top of a commit that is not in the log");
+    return null;
+  }
+  check(
+    states.indexOf(sighting.base) >= (sighting.draft === null ? readsFrom : from),
+    "seesLatest: it has run on an earlier state than its start",
+  );
   return { transaction, sighting, isInEntry: isApplied(sighting) };
+}
+
+/** Only the rows within a transaction may come from a commit that then gets lost. */
+function knowsItsEnd({ seen }: Transaction): boolean {
+  const isEnding = ({ sql, result }: Seen): boolean =>
+    /^(?:COMMIT|ROLLBACK|RELEASE outer)$/.test(sql) || result.startsWith("failed");
+  return !/^(?:BEGIN|SAVEPOINT)/.test(seen[0]!.sql) || seen.some(isEnding);
 }
 
 function short(text: string): string {

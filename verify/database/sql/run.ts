@@ -11,6 +11,7 @@ import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
 import { Client, statementsIn } from "./client.js";
 import { NativeConnection } from "./native.js";
+import { readRecently } from "./recent-reader.js";
 import type { Stage } from "./stage.js";
 import { WATCHED_VIEW } from "./watchers.js";
 
@@ -87,7 +88,8 @@ async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void
     }
     isOver = true;
   };
-  await Promise.all([disturb(), ...clients.map(work)]);
+  const readers = stage.maxAgeMs > 0 ? world.ids.map((id) => readRecently(stage, id, () => isOver)) : [];
+  await Promise.all([disturb(), ...readers, ...clients.map(work)]);
 }
 
 /** For a while, workers die, and the leader keeps taking the lock away without telling its holder. */
@@ -116,6 +118,9 @@ function judge({ world, history, reach }: Stage): void {
     world.log.some(({ entry, isApplied }) => entry.kind === "commit" && entry.tables === null && !isApplied)
   )
     reach("a change of the schema is skipped");
+  const commits = world.log.filter(({ entry }) => entry.kind === "commit");
+  if (new Set(commits.map(({ entry }) => entry.id)).size < commits.length)
+    reach("an entry overtakes its base, and is proposed again");
   const folder = scratchFolder();
   history.check(join(folder, "native"));
   const expected = intactContent(join(folder, "native"));

@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { Random } from "../../../src/base/random.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
+import type { StateId } from "../../../src/database/pages/blocks.js";
+import type { Context } from "../../../src/database/sessions/context.js";
 import type { LastingConnection } from "../../../src/database/sessions/lasting-connection.js";
 import { Sessions } from "../../../src/database/sessions/sessions.js";
 import type { Ran, Run } from "../../../src/database/threads/messages.js";
@@ -45,6 +47,7 @@ export interface Server {
   exclusively(work: (client: TestClient) => Promise<void>): Promise<void>;
   connect(): LastingConnection;
   whileAlive<T>(call: () => Promise<T>): Promise<T>;
+  readonly context: Context;
   killWorker(): void;
 }
 
@@ -57,9 +60,12 @@ export class Stage {
   readonly history: History;
   readonly statements: Statements;
   readonly watchers: Watchers = new Watchers(this);
+  /** Of the drafts that are on top of a commit in flight. */
+  readonly #bases = new Map<StateId | null, StateId>();
   readonly servers = new Map<number, Server>();
   /** Beside exclusive work no statement has a time limit, so a run has either that or endless ones. */
   readonly hasMigrators: boolean;
+  readonly maxAgeMs: number;
   /** Then no call may fail, except as it would on a local file. */
   isCalm = true;
 
@@ -74,7 +80,8 @@ export class Stage {
     });
     this.faults = new Faults(this.world, this.dice, this.reach);
     this.hasMigrators = this.dice.chance(0.5);
-    this.history = new History(this.world.log);
+    this.maxAgeMs = this.dice.pick([0, 0, 100, 1000]);
+    this.history = new History(this.world.log, () => this.world.time.now() - this.maxAgeMs);
     this.statements = new Statements(this.dice);
   }
 
@@ -100,7 +107,10 @@ export class Stage {
       sizes: world.sizes,
       delayMs: () => dice.next() * (dice.chance(0.1) ? 20 : 0.5),
     });
-    const sessions = new Sessions(replica, pages, this.#watched(threads), TIMEOUTS);
+    const sessions = new Sessions(replica, pages, this.#watched(threads), {
+      ...TIMEOUTS,
+      maxAgeMs: this.maxAgeMs,
+    });
     this.#watchInPlace(sessions);
     let unreportedKills = 0;
     replica.on("fault", ({ text, error }) => {
@@ -114,6 +124,7 @@ export class Stage {
     this.watchers.addTo(life, sessions.context, client);
     return {
       client,
+      context: sessions.context,
       exclusively: (work) => whileAlive(life, () => sessions.exclusively((shared) => work(clientOf(shared)))),
       connect: () => sessions.connect({}),
       whileAlive: (call) => whileAlive(life, call),
@@ -150,8 +161,11 @@ export class Stage {
     };
   }
 
-  #noteRun({ tasks, snapshot, draft }: Run, { results }: Ran): void {
-    for (const [i, result] of results.entries()) this.history.noteRun(tasks[i]!, result, snapshot.id, draft);
+  #noteRun({ tasks, snapshot, draft, ahead = [] }: Run, { results }: Ran): void {
+    if (ahead.length > 0) this.#bases.set(draft, ahead.at(-1)!.id);
+    if (ahead.length > 0) this.reach("a transaction runs on top of one in flight");
+    const base = this.#bases.get(draft) ?? snapshot.id;
+    for (const [i, result] of results.entries()) this.history.noteRun(tasks[i]!, result, base, draft);
     const committed = results.filter(({ hasCommitted }) => hasCommitted);
     if (draft === null) this.reach("a read runs in a worker");
     if (committed.length > 1) this.reach("transactions share an entry");

@@ -135,12 +135,14 @@ function stagedIn(replica: PageReplica): Staged | null {
   return replica.isReadable ? (storeOf(replica)?.state.summary.staged ?? null) : null;
 }
 
-/** If the cluster cannot take it now, `discardAbandoned` tries again. */
-async function abort(replica: PageReplica, id: StateId): Promise<void> {
+/** Resolves with whether the log has taken it. If pieces stay behind, `discardAbandoned` tries again. */
+export async function abort(replica: PageReplica, id: StateId): Promise<boolean> {
   try {
     await replica.propose({ kind: "abort", id });
+    return true;
   } catch (error) {
     if (!isBusy(error)) replica.report("the pieces of an unfinished transaction cannot be discarded", error);
+    return false;
   }
 }
 

@@ -14,6 +14,7 @@ import { MOST_BLOCKS, type Save, type SavedFile } from "../saved/saved-file.js";
 import { type Summary, termOf } from "../saved/summary.js";
 import type { PageSizes } from "../sizes.js";
 import { Pins, type Purpose } from "./pins.js";
+import { RecentIds } from "./recent-ids.js";
 import { SharedTable } from "./shared-table.js";
 import { TableChanges } from "./table-changes.js";
 import { Unsaved } from "./unsaved.js";
@@ -32,6 +33,8 @@ export class PageState {
   readonly pins: Pins;
   readonly table: SharedTable;
   readonly changes: TableChanges;
+  /** The last states that commits have led to. */
+  readonly passed = new RecentIds();
   readonly #sizes: PageSizes;
   readonly #unsaved = new Unsaved();
   readonly #captures = new Set<Capture>();
@@ -122,6 +125,7 @@ export class PageState {
     this.summary = { id, size, total, staged: null };
     this.#staged = null;
     this.current = { id, size, version };
+    this.passed.add(id);
     this.changes.note(version, tables);
   }
 

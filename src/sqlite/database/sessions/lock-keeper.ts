@@ -1,7 +1,7 @@
 // The leader's side of the write lock, which makes the writers of all replicas queue. Rule: the lock is needed only for
 // progress. An entry that was tried without it is skipped if another has come between, so the lock may expire, and two
 // leaders may each grant it.
-import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { ByteReader, ByteWriter, concatBytes } from "../../../base/bytes.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
 import { Reservation } from "./reservation.js";
@@ -20,6 +20,8 @@ export interface LockRequest {
   readonly number: number;
   /** For how long the holder may be silent after an answer. */
   readonly leaseMs: number;
+  /** With a release: bytes for the next holder, which follow the answer that grants it the lock. */
+  readonly handover?: Uint8Array | undefined;
 }
 
 /** A wish to keep the lock is answered when another replica wants it, or after this time. */
@@ -27,16 +29,17 @@ const ANSWER_MS = 250;
 /** A new leader grants nothing for so long, so that the holder can claim the lock again, and finish its transaction. */
 const GRACE_MS = 100;
 
-export function encodeLockRequest({ from, wish, number, leaseMs }: LockRequest): Uint8Array {
+export function encodeLockRequest({ from, wish, number, leaseMs, handover }: LockRequest): Uint8Array {
   const writer = ByteWriter.forShort();
   for (const field of [wish, from, number, Math.ceil(leaseMs)]) writer.varint(field);
+  if (handover !== undefined) writer.bytes(handover);
   return writer.take();
 }
 
 interface Asker extends LockRequest {
   readonly askedAt: number;
   /** Null once it has been answered. */
-  tell: ((answer: Answer) => void) | null;
+  tell: ((answer: Uint8Array) => void) | null;
 }
 
 export class LockKeeper {
@@ -45,6 +48,8 @@ export class LockKeeper {
   #ballot = 0;
   #graceUntil = 0;
   #holder: Asker | null = null;
+  /** What the last holder has left. Only while nobody has held the lock since. */
+  #handover: Uint8Array | undefined;
   /** By replica, in the order of their first requests. */
   readonly #waiting = new Map<number, Asker>();
   readonly #reservation: Reservation;
@@ -54,7 +59,7 @@ export class LockKeeper {
     this.#replica = replica;
     this.#reservation = new Reservation(replica, () => this.#review());
     replica.waiters.observe(() => this.#followTerm());
-    replica.answerQuestions(async (question) => Uint8Array.of(await this.#answer(question)), Topic.writeLock);
+    replica.answerQuestions(async (question) => this.#answer(question), Topic.writeLock);
   }
 
   #followTerm(): void {
@@ -62,16 +67,17 @@ export class LockKeeper {
     const ballot = isOpen ? leadingBallot : 0;
     if (ballot === this.#ballot) return;
     this.#ballot = ballot;
-    this.#graceUntil = clock.now() + GRACE_MS;
+    this.#graceUntil = ballot !== 0 && this.#replica.members().length > 1 ? clock.now() + GRACE_MS : 0;
     // The holder is not told that it has lost the lock: it claims it from the next leader.
     answer(this.#holder, Answer.held);
     for (const asker of this.#waiting.values()) answer(asker, Answer.lost);
     this.#holder = null;
+    this.#handover = undefined;
     this.#waiting.clear();
     clock.cancel(this.#timer);
   }
 
-  #answer(question: Uint8Array): Promise<Answer> {
+  #answer(question: Uint8Array): Promise<Uint8Array> {
     this.#followTerm();
     if (this.#ballot === 0) throw new Unavailable("this replica does not lead");
     const reader = new ByteReader(question);
@@ -80,6 +86,7 @@ export class LockKeeper {
       from: reader.varint(),
       number: reader.varint(),
       leaseMs: reader.varint(),
+      handover: reader.atEnd ? undefined : reader.bytes(),
     };
     return new Promise((tell) => {
       this.#take({ ...request, askedAt: this.#replica.clock.now(), tell });
@@ -98,6 +105,7 @@ export class LockKeeper {
     if (isHolder) {
       answer(this.#holder, Answer.lost);
       this.#holder = null;
+      this.#handover = asker.handover;
     }
     if (wish === Wish.acquire && !isHolder) {
       // It keeps its place if its earlier request has timed out.
@@ -122,7 +130,9 @@ export class LockKeeper {
     const isWanted = this.#waiting.size > 0;
     if (holder !== null) {
       const hasNews = holder.wish === Wish.acquire || (holder.wish === Wish.keep && isWanted);
-      if (hasNews || now >= dueTimeOf(holder)) answer(holder, isWanted ? Answer.wanted : Answer.held);
+      if (hasNews || now >= dueTimeOf(holder))
+        answer(holder, isWanted ? Answer.wanted : Answer.held, this.#handover);
+      this.#handover = undefined;
     }
     clock.cancel(this.#timer);
     if (holder !== null || next !== undefined)
@@ -135,7 +145,7 @@ function dueTimeOf({ askedAt, leaseMs, tell }: Asker): number {
   return askedAt + ANSWER_MS + (tell === null ? leaseMs : 0);
 }
 
-function answer(asker: Asker | null, given: Answer): void {
-  asker?.tell?.(given);
+function answer(asker: Asker | null, given: Answer, handover: Uint8Array = new Uint8Array(0)): void {
+  asker?.tell?.(concatBytes([Uint8Array.of(given), handover]));
   if (asker !== null) asker.tell = null;
 }

@@ -21,6 +21,7 @@ export interface SomeReplica
     | "isOpen"
     | "isReadable"
     | "isTimeReady"
+    | "members"
     | "leader"
     | "leadingBallot"
     | "report"

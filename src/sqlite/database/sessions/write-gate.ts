@@ -4,7 +4,7 @@ import { waitUntil } from "../../../library/api/waiting.js";
 import { busy, type SqlError } from "../statements/sql-error.js";
 import { NO_MAJORITY } from "./doubt.js";
 import type { SomeReplica } from "./some-replica.js";
-import { WriteLock } from "./write-lock.js";
+import { type HandedOver, WriteLock } from "./write-lock.js";
 
 /** Names a state of the database. Each commit leads to another. */
 type Position = number | string | bigint;
@@ -18,6 +18,15 @@ export interface GateAccess {
   readonly position: Position;
   /** Resolves when this replica has every transaction that was committed before the call. */
   catchUp(): Promise<void>;
+  /** For a database whose transactions run on top of those in flight. */
+  readonly chain?: GateChain;
+}
+
+interface GateChain extends HandedOver {
+  /** Takes the place of `catchUp` after a grant, and calls that if it has to. */
+  join(catchUp: () => Promise<void>): Promise<void>;
+  /** Resolves when nothing is in flight. */
+  confirm(): Promise<unknown>;
 }
 
 /** Of one exclusive work. */
@@ -50,7 +59,11 @@ export class WriteGate {
   constructor(access: GateAccess, timeoutMs: number) {
     this.#access = access;
     this.#timeoutMs = timeoutMs;
-    this.lock = new WriteLock(access.replica, timeoutMs);
+    this.lock = new WriteLock(access.replica, timeoutMs, access.chain);
+  }
+
+  get isExclusive(): boolean {
+    return this.#exclusion !== null;
   }
 
   /** Until when a write that arrives now may wait. */
@@ -76,7 +89,8 @@ export class WriteGate {
     if (refusal !== null) throw refusal;
     if (replica.clock.now() >= deadline) return false;
     const { grants } = lock;
-    if (this.#caughtUpGrant !== grants) await this.refreshing(this.#access.catchUp());
+    const catchUp = (): Promise<void> => this.refreshing(this.#access.catchUp());
+    if (this.#caughtUpGrant !== grants) await (this.#access.chain?.join(catchUp) ?? catchUp());
     this.#caughtUpGrant = grants;
     if (this.#exclusion !== null) await lock.reserve();
     return true;
@@ -86,6 +100,14 @@ export class WriteGate {
   mark(): number {
     this.#marks += 1;
     return this.#marks;
+  }
+
+  /**
+   * With a chain, neither a grant nor the turn before catches up, so a writer does that while it waits. If this fails,
+   * `catchUpTo` tries again, and reports the error.
+   */
+  catchUpEarly(): Promise<unknown> | undefined {
+    return this.#access.chain && Promise.allSettled([this.refreshing(this.#access.catchUp())]);
   }
 
   /** Resolves when this replica has every transaction that was committed before the `mark`. */
@@ -142,6 +164,7 @@ export class WriteGate {
   async #begin(exclusion: Exclusion, turn: () => Promise<() => void>): Promise<void> {
     const endTurn = await turn();
     try {
+      await this.#access.chain?.confirm();
       exclusion.expected = this.#access.position;
       this.#exclusion = exclusion;
       await this.lock.reserve();

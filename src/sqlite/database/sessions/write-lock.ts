@@ -14,12 +14,22 @@ const LEASE_MS = 1000;
 const LEASE_PER_COST = 4;
 /** While others wait, a replica begins no new transaction after this time. Each change of holder costs a round trip. */
 const SHARE_MS = 40;
+/** The same if the lock takes the commits in flight along, which makes a change of holder much cheaper. */
+const CHAINED_SHARE_MS = 15;
 const RETRY_MS = 20;
 /** Of the time that writers wait, so that they outlast a replica that dies with a reservation. */
 const RESERVED_SHARE = 0.8;
 const RENEWAL_MS = 250;
 
+/** What travels with the lock, from one holder to the next. */
+export interface HandedOver {
+  handOver(): Uint8Array;
+  /** The bytes are empty unless the last holder has released the lock. */
+  receive(handover: Uint8Array): void;
+}
+
 export class WriteLock {
+  readonly #chain: HandedOver | undefined;
   readonly #replica: SomeReplica;
   /** How many need it, now or as soon as they get it. */
   #users = 0;
@@ -37,7 +47,8 @@ export class WriteLock {
   /** Counts the times that it was granted. Others may have written in between. */
   grants = 0;
 
-  constructor(replica: SomeReplica, busyTimeoutMs: number) {
+  constructor(replica: SomeReplica, busyTimeoutMs: number, chain?: HandedOver) {
+    this.#chain = chain;
     this.#reservedMs = RESERVED_SHARE * busyTimeoutMs;
     this.#replica = replica;
   }
@@ -54,10 +65,14 @@ export class WriteLock {
     };
   }
 
+  get isShareOver(): boolean {
+    const shareMs = this.#chain === undefined ? SHARE_MS : CHAINED_SHARE_MS;
+    return this.#isWanted && this.#replica.clock.now() >= this.#grantedAt + shareMs;
+  }
+
   /** Call this between two transactions. */
   offer(): void {
-    if (this.#isWanted && this.#users === 1 && this.#replica.clock.now() >= this.#grantedAt + SHARE_MS)
-      this.release();
+    if (this.#users === 1 && this.isShareOver) this.release();
   }
 
   /** The next trial is expected to take this long. */
@@ -84,7 +99,7 @@ export class WriteLock {
     this.#endReservation();
     if (!this.isHeld) return;
     this.isHeld = false;
-    void this.#ask(Wish.release);
+    void this.#ask(Wish.release, this.#chain?.handOver());
   }
 
   async #keepAsking(): Promise<void> {
@@ -103,8 +118,10 @@ export class WriteLock {
     this.#isAsking = false;
   }
 
-  #onAnswer(answer: Answer): void {
+  #onAnswer(bytes: Uint8Array): void {
+    const answer = bytes[0] as Answer;
     const isGrant = !this.isHeld && answer !== Answer.lost;
+    if (isGrant) this.#chain?.receive(bytes.subarray(1));
     this.isHeld = answer !== Answer.lost;
     this.#isWanted = answer === Answer.wanted;
     if (this.#users === 0 && (this.#isWanted || !this.#wasUsed)) this.release();
@@ -116,7 +133,7 @@ export class WriteLock {
   }
 
   /** Null if no leader answers. */
-  async #ask(wish: Wish): Promise<Answer | null> {
+  async #ask(wish: Wish, handover?: Uint8Array): Promise<Uint8Array | null> {
     const replica = this.#replica;
     this.#requests += 1;
     const question = encodeLockRequest({
@@ -124,9 +141,10 @@ export class WriteLock {
       from: replica.options.id,
       number: this.#requests,
       leaseMs: this.#leaseMs,
+      handover,
     });
     try {
-      return (await replica.askLeader(question, { topic: Topic.writeLock }))[0] as Answer;
+      return await replica.askLeader(question, { topic: Topic.writeLock });
     } catch (error) {
       if (!isBusy(error)) throw error;
       return null;

@@ -22,6 +22,7 @@ interface WaitingTurn extends Waiter {
   readonly batch: null;
   /** The moment of its arrival. */
   readonly mark: number;
+  readonly catchingUp: Promise<unknown> | undefined;
   /** Gets the function that ends the turn. */
   resolve(end: () => void): void;
 }
@@ -39,7 +40,7 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
     this.#gate = gate;
   }
 
-  /** Takes batches from the head of the queue, and settles each or puts it back. */
+  /** Takes batches from the head of the queue, and settles each or puts it back. Resolves when the next may begin. */
   protected abstract writeGroup(): Promise<void>;
 
   /** Whether the batch may block this process for so long that the lock has to be reserved. */
@@ -59,8 +60,9 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
    */
   turn(client: Client, deadline = this.#gate.deadline()): Promise<() => void> {
     const mark = this.#gate.mark();
+    const catchingUp = this.#gate.catchUpEarly();
     return new Promise((resolve, reject) =>
-      this.#add({ client, batch: null, mark, deadline, resolve, reject }),
+      this.#add({ client, batch: null, mark, catchingUp, deadline, resolve, reject }),
     );
   }
 
@@ -140,6 +142,7 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
     if (!isReady) this.#expire();
     else if (next !== undefined && "mark" in next) {
       this.queue.shift();
+      await next.catchingUp;
       await this.#gate.catchUpTo(next.mark).then(() => new Promise<void>(next.resolve), next.reject);
     } else if (next !== undefined) {
       if (this.mayBlock(next.batch)) await this.reserveLock();
@@ -151,5 +154,6 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
     this.queue = [...group, ...this.queue];
     for (const { deadline } of group) this.#watch(deadline);
     this.dropGone();
+    if (!this.#isRunning && this.queue.length > 0) void this.#run();
   }
 }
