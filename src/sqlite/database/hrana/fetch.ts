@@ -2,6 +2,7 @@
 import type { DatabaseFetch } from "./fetch-type.js";
 import { errorIn } from "./responses.js";
 import type { HranaService, HttpAnswer } from "./service.js";
+import { textResponse } from "./text-response.js";
 
 /** Prisma tells these apart by SQLite's number, for which the protocol has no field. */
 const THROWN_FOR_PRISMA = ["SQLITE_CONSTRAINT", "SQLITE_BUSY"];
@@ -42,5 +43,5 @@ async function answerTo(
 }
 
 function responseOf({ status, body }: HttpAnswer): Response {
-  return new Response(body, { status, headers: HEADERS });
+  return textResponse(body, { status, headers: HEADERS });
 }
