@@ -1,5 +1,6 @@
 // `npm run bench -- leader-lease`: linearizable reads of one client at the leader, with and without a lease and on
-// etcd, in turns. First the members are side by side, then a proxy delays everything between them.
+// etcd, in turns. First the members are side by side, then a proxy delays everything between them, and last the
+// client reads at a follower.
 import { once } from "node:events";
 import { createConnection, createServer, type Server, type Socket } from "node:net";
 import { parseArgs } from "node:util";
@@ -24,6 +25,13 @@ const READ = {
   streams: 1,
   isSecure: false,
 };
+
+const PLACEMENTS = [
+  { isFar: false, isAtFollower: false },
+  { isFar: true, isAtFollower: false },
+  { isFar: true, isAtFollower: true },
+];
+type Placement = (typeof PLACEMENTS)[number];
 
 function delay(from: Socket, to: Socket): void {
   from.setNoDelay(true);
@@ -56,7 +64,7 @@ async function startOn(cluster: RealCluster, { flags = [] }: Launch, isFar: bool
   client.close();
 }
 
-async function compare(isFar: boolean, rounds: number, seconds: number): Promise<void> {
+async function compare({ isFar, isAtFollower }: Placement, rounds: number, seconds: number): Promise<void> {
   const systems: readonly (readonly [string, Launch])[] = [
     ["etcd", { command: [etcdProgram("etcd"), "--log-level", "error"] }],
     ["Synod", {}],
@@ -74,14 +82,17 @@ async function compare(isFar: boolean, rounds: number, seconds: number): Promise
       for (const [i, cluster] of clusters.entries()) {
         const load = await runH2load({
           ...READ,
-          endpoint: cluster.endpoint(await cluster.leader()),
+          endpoint: cluster.endpoint(
+            ((await cluster.leader()) + Number(isAtFollower)) % cluster.members.length,
+          ),
           seconds,
         });
         if (round > 0) loads[i]!.push(load);
       }
     }
   });
-  console.log(isFar ? `with ${DELAY_MS} ms from member to member:` : "side by side:");
+  const distance = isFar ? `with ${DELAY_MS} ms from member to member` : "side by side";
+  console.log(`at ${isAtFollower ? "a follower" : "the leader"}, ${distance}:`);
   for (const [i, [name]] of systems.entries()) {
     const of = (figure: (load: Load, round: number) => number) => median(loads[i]!.map(figure));
     const ratio = of(({ perSecond }, round) => perSecond / loads[0]![round]!.perSecond);
@@ -108,6 +119,6 @@ export async function benchLeaderLease(args: string[]): Promise<number> {
     console.error(`Error: ${(error as Error).message}`);
     return 2;
   }
-  for (const isFar of [false, true]) await compare(isFar, rounds, seconds);
+  for (const placement of PLACEMENTS) await compare(placement, rounds, seconds);
   return 0;
 }

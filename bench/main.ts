@@ -60,7 +60,8 @@ npm run bench -- leases [options]
   --etcd          measure etcd too
 
 npm run bench -- leader-lease [options]
-  linearizable reads of one client with and without a leader lease, and on etcd; also with 10 ms between members
+  linearizable reads of one client with and without a leader lease, and on etcd;
+  also with 10 ms between members, at the leader and at a follower
   --rounds N      default 5
   --seconds N     length of each measurement; default 2
 
@@ -83,10 +84,10 @@ npm run bench -- replace [options]
   --seconds N     length of the measurement before it; default 10
 
 npm run bench -- sqlite [options]
-  named commands beside SQLite alone, and both forms of the database through @libsql/client; needs node:sqlite
-  --part PART     only commands or database
+  named commands and the database, beside SQLite alone and PostgreSQL; needs node:sqlite, PostgreSQL, Go and Linux
+  --part PART     only commands, database, large or postgresql
   --seconds N     length of each measurement; default 3
-  --megabytes N   instead, heavy statements, a backup and catching up, on so large a database
+  --megabytes N   the size for large; default 1000. With it, commands measures a backup and catching up
 
 npm run bench -- objects [options]
   synod/objects beside a jsonMachine and dragonboat, and with many objects; needs node:sqlite and Go

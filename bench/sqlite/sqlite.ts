@@ -1,5 +1,5 @@
-// `npm run bench -- sqlite`: the database and named commands on three replicas beside SQLite alone, or, with
-// `--megabytes`, what heavy work on a large database costs its other calls.
+// `npm run bench -- sqlite`: its parts, and that of named commands: on three replicas beside SQLite alone, or, with
+// `--megabytes`, what a backup and a replica that catches up cost the commands of a large database.
 
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,6 +15,7 @@ import { benchDatabase } from "./database.js";
 import { benchLargeDatabase } from "./large.js";
 import type { Measured, Requests } from "./member.js";
 import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
+import { benchZones } from "./zones/zones.js";
 
 const COUNTS = [1, 100, 1000];
 const RUNS = 3;
@@ -40,12 +41,17 @@ export async function benchSqlite(args: string[]): Promise<number> {
   const ms = 1000 * wholeNumber("seconds", values.seconds, 1);
   const megabytes = values.megabytes === undefined ? null : wholeNumber("megabytes", values.megabytes, 1);
   const { part } = values;
-  if (part !== undefined && part !== "commands" && part !== "database") {
-    console.error(`Error: --part must be commands or database, not ${part}`);
+  const parts: Record<string, () => Promise<void>> = {
+    commands: () => benchCommands(ms, megabytes),
+    database: () => benchDatabase(ms),
+    large: () => benchLargeDatabase(megabytes ?? 1000),
+    postgresql: () => benchZones(ms),
+  };
+  if (part !== undefined && !Object.hasOwn(parts, part)) {
+    console.error(`Error: --part must be one of ${Object.keys(parts).join(", ")}, not ${part}`);
     return 2;
   }
-  if (part !== "database") await benchCommands(ms, megabytes);
-  if (part !== "commands") await (megabytes === null ? benchDatabase(ms) : benchLargeDatabase(megabytes));
+  for (const [name, run] of Object.entries(parts)) if (part === undefined || part === name) await run();
   return 0;
 }
 

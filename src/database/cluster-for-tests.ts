@@ -4,6 +4,7 @@ import { Random } from "../base/random.js";
 import { TestClient } from "../sqlite/database/client-for-tests.js";
 import { HranaService } from "../sqlite/database/hrana/service.js";
 import { PAGE_SIZES } from "./pages/sizes.js";
+import type { SessionTimeouts } from "./sessions/context.js";
 import { Sessions } from "./sessions/sessions.js";
 import { SimulatedThreads } from "./threads/threads-for-tests.js";
 
@@ -27,14 +28,14 @@ function clientOf(service: Pick<HranaService, "answer">): TestClient {
   return new TestClient((path, body, gone) => service.answer("POST", path, body, gone));
 }
 
-function assemble({ id, replica, pages }: PageLife): SqlReplica {
+function assemble({ id, replica, pages }: PageLife, timeouts: Partial<SessionTimeouts>): SqlReplica {
   const threads = new SimulatedThreads({
     clock: replica.clock,
     random: new Random(id),
     pages,
     sizes: PAGE_SIZES,
   });
-  const sessions = new Sessions(replica, pages, threads, TIMEOUTS);
+  const sessions = new Sessions(replica, pages, threads, { ...TIMEOUTS, ...timeouts });
   const client = clientOf(
     new HranaService(sessions.backend("program"), { maxAnswerBytes: 1 << 20, maxStreams: 20_000 }),
   );
@@ -50,9 +51,10 @@ function assemble({ id, replica, pages }: PageLife): SqlReplica {
 /** Of three replicas, `work` gets a follower and the leader. */
 export function onCluster(
   work: (follower: SqlReplica, leader: SqlReplica, cluster: PageCluster) => Promise<void>,
+  timeouts: Partial<SessionTimeouts> = {},
 ): Promise<void> {
   const replicas = new Map<number, SqlReplica>();
-  const cluster = new PageCluster({ onStart: (life) => replicas.set(life.id, assemble(life)) });
+  const cluster = new PageCluster({ onStart: (life) => replicas.set(life.id, assemble(life, timeouts)) });
   return cluster.run(() =>
     work(replicas.get((cluster.leader % 3) + 1)!, replicas.get(cluster.leader)!, cluster),
   );

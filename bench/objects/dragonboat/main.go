@@ -76,6 +76,11 @@ func load(host *dragonboat.NodeHost, length time.Duration, inFlight, keys int) i
 			for time.Now().Before(end) {
 				key := rand.IntN(keys)
 				_, err := host.SyncPropose(ctx, sessions[key%len(sessions)], []byte(strconv.Itoa(key)))
+				if dragonboat.IsTempError(err) {
+					// Such as a timeout during an election. It lowers the rate of this round, and the run goes on.
+					time.Sleep(time.Millisecond)
+					continue
+				}
 				check(err)
 				done.Add(1)
 			}

@@ -9,7 +9,7 @@ import { findProgram } from "../find-program.js";
 import { pythonEnvironment } from "../python/environment.js";
 
 const DEBIAN_RELEASES = "/usr/lib/postgresql";
-const NOBODY = 65_534;
+export const NOBODY = 65_534;
 
 export interface Site {
   readonly folder: string;
@@ -21,7 +21,8 @@ export interface Site {
   readonly startOptions: StartOptions;
 }
 
-function findPostgres(): string {
+/** The folder with its programs. */
+export function findPostgres(): string {
   const releases = existsSync(DEBIAN_RELEASES) ? readdirSync(DEBIAN_RELEASES) : [];
   const folders = releases.sort().map((release) => join(DEBIAN_RELEASES, release, "bin"));
   return dirname(findProgram("initdb", "install Debian's postgresql", folders.reverse()));

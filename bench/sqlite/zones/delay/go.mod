@@ -1,0 +1,3 @@
+module synod/bench/delay
+
+go 1.26

@@ -1,0 +1,108 @@
+// One application in three processes, on `openDatabase` and on PostgreSQL with a synchronous standby: first in three
+// zones, and then in one.
+import { join } from "node:path";
+import { inTime } from "../../../src/base/wait.js";
+import { NodeClock } from "../../../src/library/node/node-clock.js";
+import { ormPackages } from "../../../test/orms/packages.js";
+import { ROOT } from "../../../test/support/checkout.js";
+import { freePorts } from "../../../test/support/free-port.js";
+import { buildGoProgram } from "../../../test/support/go-programs.js";
+import { IDS, MemberProcesses } from "../../../test/support/member-processes.js";
+import { start, stopAll } from "../../../test/support/process.js";
+import { amount, markdownTable, ratio } from "../../markdown.js";
+import { median } from "../../median.js";
+import type { Requests, Work } from "./application.js";
+import { FROM_AFAR, PRIMARY, STANDBYS } from "./places.js";
+import { startPostgres } from "./postgres.js";
+
+type Application = MemberProcesses<Requests>;
+
+const DELAY = "500us";
+const ROUNDS = 3;
+const WARM_UP_MS = 8000;
+/** A system that has not ended its round so long after its time has a rate of 0 in it. */
+const OVERTIME_MS = 20_000;
+const ROWS: readonly (readonly [name: string, work: Work, callers: number])[] = [
+  ["requests with one read", "shortPage", 1],
+  ["requests with five reads", "page", 1],
+  ["the same", "page", 10],
+  ["inserts", "insert", 1],
+  ["the same", "insert", 10],
+  ["transactions of four statements", "transaction", 1],
+  ["the same", "transaction", 10],
+  ["a mix with 15 % writes", "mix", 10],
+];
+
+export async function benchZones(ms: number): Promise<void> {
+  const proxy = buildGoProgram(".", "delay", join(ROOT, "bench/sqlite/zones/delay"));
+  const reached = [...IDS, PRIMARY];
+  for (const distance of [FROM_AFAR, 0]) {
+    const port = await freePorts([...reached, ...STANDBYS, ...reached.map((place) => place + FROM_AFAR)]);
+    const pairs = reached.flatMap((place) => [port + place + FROM_AFAR, port + place]);
+    try {
+      await start(proxy, [DELAY, ...pairs.map(String)]).line("ready");
+      const stopPostgres = await startPostgres(port, distance);
+      console.log(distance === 0 ? "\nin one zone:" : `\nin three zones, ${DELAY} apart:`);
+      await compare(await started("Synod", port, distance), await started("PostgreSQL", port, distance), ms);
+      await stopPostgres();
+    } finally {
+      await stopAll();
+    }
+  }
+}
+
+async function started(system: string, port: number, distance: number): Promise<Application> {
+  const program = new URL("./application.js", import.meta.url);
+  const application: Application = new MemberProcesses(
+    program,
+    port,
+    await ormPackages(),
+    system,
+    String(distance),
+  );
+  await Promise.all(IDS.map((id) => application.start(id)));
+  await application.ask(1, "create");
+  await measure(application, "mix", 10, WARM_UP_MS);
+  return application;
+}
+
+interface Measured {
+  readonly rate: number;
+  readonly p99: number;
+}
+
+/** The rate is that for requests which are spread evenly, so one fast process does not hide two slow ones. */
+async function measure(application: Application, work: Work, callers: number, ms: number): Promise<Measured> {
+  const loads = Promise.all(IDS.map((id) => application.ask(id, "load", work, callers, ms)));
+  const times = await inTime(new NodeClock(), ms + OVERTIME_MS, loads);
+  if (!Array.isArray(times)) return { rate: 0, p99: OVERTIME_MS };
+  const meanOf = (numbers: number[]): number => numbers.reduce((sum, each) => sum + each) / numbers.length;
+  const sorted = times.flat().sort((a, b) => a - b);
+  return {
+    rate: (1000 * IDS.length * callers) / meanOf(times.map(meanOf)),
+    p99: sorted[Math.floor(0.99 * sorted.length)]!,
+  };
+}
+
+async function compare(synod: Application, postgres: Application, ms: number): Promise<void> {
+  const rows: string[][] = [];
+  for (const [name, work, callers] of ROWS) {
+    const own: Measured[] = [];
+    const peer: Measured[] = [];
+    for (let round = 0; round < ROUNDS; round += 1) {
+      own.push(await measure(synod, work, callers, ms));
+      peer.push(await measure(postgres, work, callers, ms));
+    }
+    const both = (field: keyof Measured): number[] =>
+      [own, peer].map((all) => median(all.map((one) => one[field])));
+    rows.push([
+      name,
+      String(callers),
+      ...both("rate").map((rate) => `${amount(rate)}/s`),
+      ratio(median(own.map(({ rate }, round) => rate / peer[round]!.rate))),
+      ...both("p99").map((p99) => amount(Math.round(p99), "ms")),
+    ]);
+  }
+  const header = ["work", "callers in each", "Synod", "PostgreSQL", "ratio", "p99, Synod", "p99, PostgreSQL"];
+  console.log(markdownTable(header, rows).join("\n"));
+}

@@ -1,0 +1,72 @@
+// How many round trips each kind of call takes. The time is virtual, and the links are so slow that only they count.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { PageCluster } from "../../test/support/page-cluster.js";
+import { TestClient } from "../sqlite/database/client-for-tests.js";
+import { HranaService } from "../sqlite/database/hrana/service.js";
+import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
+
+const ONE_WAY_MS = 40;
+const COUNT = "SELECT count(*) FROM t";
+const INSERT = "INSERT INTO t VALUES (NULL)";
+
+/** Resolves with the function that counts the round trips of some work. */
+async function spread(cluster: PageCluster, { client }: SqlReplica) {
+  await client.execute("CREATE TABLE t (id INTEGER PRIMARY KEY)");
+  for (const id of cluster.ids) cluster.isolate(id, { delay: ONE_WAY_MS, jitter: 0 });
+  await cluster.sleep(2000);
+  return async (work: () => Promise<unknown>): Promise<number> => {
+    const startedAt = cluster.time.now();
+    await work();
+    return Math.floor((cluster.time.now() - startedAt) / ONE_WAY_MS + 0.001) / 2;
+  };
+}
+
+async function transact({ client }: SqlReplica): Promise<void> {
+  const stream = await client.begin();
+  await stream.execute(INSERT);
+  await stream.execute("COMMIT", { type: "close" });
+}
+
+test("a read takes one round trip on any replica, also after a restart", () =>
+  onCluster(async (follower, leader, cluster) => {
+    const tripsOf = await spread(cluster, leader);
+    for (const { client } of [follower, leader]) assert.equal(await tripsOf(() => client.rows(COUNT)), 1);
+    cluster.kill(follower.id);
+    const { replica } = cluster.start(follower.id);
+    await replica.ready();
+    assert.equal(await tripsOf(() => replica.catchUp()), 1);
+  }));
+
+test("a statement takes one round trip at the leader, two at a follower, and one more to fetch the lock", () =>
+  onCluster(async (follower, leader, cluster) => {
+    const tripsOf = await spread(cluster, leader);
+    const trips: number[] = [];
+    for (const { client } of [leader, follower, follower, leader])
+      trips.push(await tripsOf(() => client.execute(INSERT)));
+    assert.deepEqual(trips, [1, 3, 2, 2]);
+  }));
+
+test("chain: ten transactions take no more round trips than one, also from two replicas", () =>
+  onCluster(async (follower, leader, cluster) => {
+    const tripsOf = await spread(cluster, leader);
+    const atOnce = (...replicas: SqlReplica[]) => tripsOf(() => Promise.all(replicas.map(transact)));
+    assert.equal(await atOnce(leader), 2);
+    assert.equal(await atOnce(...Array(10).fill(leader)), 2);
+    assert.equal(await atOnce(leader, ...Array(9).fill(follower)), 3.5);
+  }));
+
+test("with maxAgeMs, only the program's own reads take no round trip, even after a silence", () =>
+  onCluster(
+    async ({ client, sessions, exclusively }, leader, cluster) => {
+      const tripsOf = await spread(cluster, leader);
+      const service = new HranaService(sessions.backend("port"), { maxAnswerBytes: 1000, maxStreams: 1 });
+      const port = new TestClient((path, body) => service.answer("POST", path, body));
+      assert.equal(await tripsOf(() => client.rows(COUNT)), 0);
+      assert.equal(await tripsOf(() => sessions.context.catchUp()), 1);
+      assert.equal(await tripsOf(() => port.rows(COUNT)), 1);
+      assert.equal(await tripsOf(() => client.batch([COUNT])), 1);
+      assert.equal(await exclusively(() => tripsOf(() => client.rows(COUNT))), 1);
+    },
+    { maxAgeMs: 1000 },
+  ));
