@@ -42,18 +42,21 @@ test("a statement takes one round trip at the leader, two at a follower, and one
   onCluster(async (follower, leader, cluster) => {
     const tripsOf = await spread(cluster, leader);
     const trips: number[] = [];
-    for (const { client } of [leader, follower, follower, leader])
+    for (const { client } of [leader, follower, follower, follower])
       trips.push(await tripsOf(() => client.execute(INSERT)));
-    assert.deepEqual(trips, [1, 3, 2, 2]);
+    // The follower gives the lock back once, because the leader has just written.
+    assert.deepEqual(trips, [1, 3, 3, 2]);
   }));
 
-test("chain: ten transactions take no more round trips than one, also from two replicas", () =>
+test("ten transactions take no more round trips than one, and little more from two replicas", () =>
   onCluster(async (follower, leader, cluster) => {
     const tripsOf = await spread(cluster, leader);
     const atOnce = (...replicas: SqlReplica[]) => tripsOf(() => Promise.all(replicas.map(transact)));
     assert.equal(await atOnce(leader), 2);
     assert.equal(await atOnce(...Array(10).fill(leader)), 2);
     assert.equal(await atOnce(leader, ...Array(9).fill(follower)), 3.5);
+    await cluster.sleep(2000);
+    assert.equal(await atOnce(...Array(10).fill(follower)), 3);
   }));
 
 test("with maxAgeMs, only the program's own reads take no round trip, even after a silence", () =>

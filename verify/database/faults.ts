@@ -46,7 +46,6 @@ export class Faults {
       stall: () => this.#stall(id),
       cut: () => this.#cut(id),
       loseCommit: () => this.#loseCommit(),
-      delayCommits: () => this.#delayCommits(),
       catchUp: () => this.#catchUpBetweenPieces(id),
       fill: () => Promise.all((dice.chance(0.3) ? ids : [id]).map((each) => this.#fill(each))),
       refuse: () => this.#refuseWrites(id),
@@ -60,7 +59,6 @@ export class Faults {
         stall: 1,
         cut: 2,
         loseCommit: 4,
-        delayCommits: 2,
         catchUp: 2,
         fill: 3,
         refuse: 2,
@@ -141,8 +139,9 @@ export class Faults {
   }
 
   /** Later entries overtake a commit, and its replica may die before it has sent it. */
-  async #delayCommits(): Promise<void> {
-    const isOfRows = (entry: Entry): boolean => entry.kind === "commit" && entry.tables !== null;
+  async delayCommits(): Promise<void> {
+    const isOfRows = (entry: Entry): boolean =>
+      entry.kind === "commit" && entry.tables !== null && entry.number === 0;
     for (let i = 0; i < 3; i += 1)
       await this.#beforeProposal(isOfRows, () => this.#world.sleep(this.#dice.pick([5, 50, 700])));
     let victim = 0;

@@ -130,6 +130,11 @@ export class PageStore implements DurableState {
     return this.#states.at(-1)?.unsavedBytes ?? 0;
   }
 
+  /** Whether so much is unsaved that execution may soon pause, and proposals be refused. */
+  get isBehind(): boolean {
+    return this.uncommittedBytes() > Math.max(this.sizes.saveBytes, this.sizes.mostUnsavedBytes / 2);
+  }
+
   async commit(slot: number, meta: Uint8Array): Promise<void> {
     const { state } = this;
     try {

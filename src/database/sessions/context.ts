@@ -33,8 +33,8 @@ export class Context implements GateAccess {
   readonly alarms = new Set<string>();
   /** Stands for the work that the program has given to `exclusively`, while that runs. */
   exclusiveWork: symbol | null = null;
-  /** Counts the reads that have failed because this replica could not catch up. */
-  unconfirmedReads = 0;
+  /** Counts the calls that have failed with `SQLITE_BUSY`, as all do without a majority. */
+  busyCalls = 0;
   #streams = 0;
 
   constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {
@@ -75,13 +75,8 @@ export class Context implements GateAccess {
 
   /** Pins a state that has all that was committed before the call. */
   async pinLatest(): Promise<Snapshot> {
-    try {
-      await this.catchUp();
-      return this.pages.pin();
-    } catch (error) {
-      this.unconfirmedReads += 1;
-      throw error;
-    }
+    await this.catchUp();
+    return this.pages.pin();
   }
 
   /** The same, but the state may be as old as `maxAgeMs` allows. */

@@ -3,6 +3,7 @@
 import { type CancelSignal, interruptible } from "../../base/cancel.js";
 import { pause, waitUntil } from "../../library/api/waiting.js";
 import { sqlErrorOf } from "../../sqlite/database/sessions/sessions.js";
+import { SqlError } from "../../sqlite/database/statements/sql-error.js";
 import { NEW_STREAM } from "../engine/stream-values.js";
 import { errorOf, type Task } from "../threads/messages.js";
 import { plainQuery } from "../threads/runner.js";
@@ -39,7 +40,7 @@ async function* results<T>(
     if (context.refusalOfWitness !== null) throw context.refusalOfWitness;
     if (!isDue()) continue;
     const { version } = pages.current;
-    const { unconfirmedReads } = context;
+    const { busyCalls } = context;
     let result: T;
     try {
       await interest.followSchema();
@@ -47,7 +48,9 @@ async function* results<T>(
     } catch (error) {
       if (!replica.isOpen || replica.isClosing) break;
       // Each ORM has errors of its own, so only the replica can tell that it was cut off meanwhile.
-      if (context.unconfirmedReads === unconfirmedReads) throw error;
+      const wasBusy =
+        context.busyCalls > busyCalls || (error instanceof SqlError && error.code === "SQLITE_BUSY");
+      if (!wasBusy) throw error;
       await pause(replica, RETRY_MS, signal);
       continue;
     }

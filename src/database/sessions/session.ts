@@ -181,6 +181,7 @@ export class Session {
       const error = sqlErrorOf(thrown);
       if (error instanceof FatalTask) observations.noteFatal(queries, replica.clock.now() - startedAt);
       observations.noteError(error.code);
+      if (error.code === "SQLITE_BUSY") this.#context.busyCalls += 1;
       return error;
     } finally {
       if (this.#transaction?.kind === "writing") this.#watchIdleness();
@@ -371,7 +372,8 @@ export class Session {
       const leave = rebuild === null && this.#origin !== "migrator" ? () => this.#leaveTurn() : () => {};
       if (result.binding !== "transaction")
         await attempt.finish(ran, { isFollowed: this.#writers.isFollowed, leave });
-      else if (result.failure !== null) await attempt.confirmBase();
+      // The ORMs on a lasting connection would hide an error of ROLLBACK, so they see no rows that may get lost.
+      else if (result.failure !== null || this.#origin === "lasting") await attempt.confirmBase();
       rebuild?.afterStep(isCommitting ? attempt.id : attempt.base.id, result.failure === null);
       this.#adopt(doneOn(attempt.thread, task, result));
       if (result.binding === "transaction") return result;

@@ -50,7 +50,7 @@ export class Client {
       dice.weighted({
         stream: 8,
         lasting: 5,
-        batch: 4,
+        batch: statements.areSmall ? 20 : 4,
         script: 4,
         migration: 1,
         exclusive: Number(hasMigrators),

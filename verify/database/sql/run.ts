@@ -84,7 +84,7 @@ async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void
     for (let i = 0; i < FAULTS; i += 1) {
       await world.sleep(dice.below(300));
       if (dice.chance(0.3)) await harass(stage);
-      await faults.some();
+      await (stage.statements.areSmall && dice.chance(0.4) ? faults.delayCommits() : faults.some());
     }
     isOver = true;
   };

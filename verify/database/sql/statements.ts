@@ -26,9 +26,12 @@ export function plain(sql: string): Drawn {
 export class Statements {
   readonly #dice: Dice;
   readonly schema: Schema;
+  /** Then most writes are so small that others run on top of them while they are in flight. */
+  readonly areSmall: boolean;
 
   constructor(dice: Dice) {
     this.#dice = dice;
+    this.areSmall = dice.chance(0.4);
     // With REPLACE beside foreign keys, SQLite itself can corrupt an index. The table `bulk` has REPLACE without them.
     do this.schema = new Schema(dice);
     while (this.schema.replaces);
@@ -66,6 +69,7 @@ export class Statements {
 
   write(): Drawn {
     const dice = this.#dice;
+    if (this.areSmall && dice.chance(0.85)) return this.#smallWrite();
     if (dice.chance(0.4)) return this.#ofSchema(true);
     const id = dice.below(16);
     const body = `printf('%.*c', ${dice.pick([10, 900, 5000])}, '${dice.pick([..."abc"])}') || ${id}`;
@@ -81,6 +85,18 @@ export class Statements {
         `CREATE TABLE ${table} (a, b DEFAULT ${id})`,
         dice.pick([`DROP TABLE ${table}`, `ALTER TABLE ${table} RENAME TO x${dice.below(3)}`]),
         `INSERT INTO ${table} (a) VALUES (1) RETURNING *`,
+      ]),
+    );
+  }
+
+  #smallWrite(): Drawn {
+    const id = this.#dice.below(4);
+    return plain(
+      this.#dice.pick([
+        `INSERT INTO bulk VALUES (${id}, '')`,
+        `DELETE FROM bulk WHERE id = ${id}`,
+        "INSERT INTO log SELECT 'rows', count(*) FROM bulk",
+        "REPLACE INTO bulk SELECT 99, coalesce(max(body), 0) + 1 FROM bulk WHERE id = 99 RETURNING body",
       ]),
     );
   }

@@ -34,6 +34,8 @@ export class Chain {
   #received: Uint8Array | null = null;
   /** How many of this replica's links are proposed, and have no outcome yet. */
   #proposed = 0;
+  /** How many were skipped, and wait for their base to be proposed again. */
+  #overtaking = 0;
   /** Each proposes a link. They wait for the next outcome, so that they share a round. */
   readonly #held: (() => void)[] = [];
 
@@ -61,7 +63,13 @@ export class Chain {
     return first < 0 ? [] : links.slice(first, end < 0 ? links.length : end);
   }
 
+  get isHoldingBack(): boolean {
+    return this.#held.length > 0;
+  }
+
   hasRoomFor({ blocks, first }: Changes): boolean {
+    // A further link would only overtake its base too, or keep others waiting for this replica's disk.
+    if (this.#overtaking > 0 || storeOf(this.#replica)?.isBehind) return false;
     const { ahead } = this;
     const isSmall = first.isLast && blocks <= MOST_BLOCKS;
     return isSmall && ahead.length < MOST_LINKS && bytesOf(ahead) + first.patches.length <= MOST_BYTES;
@@ -83,9 +91,12 @@ export class Chain {
       this.#held.push(() => resolve(this.#propose(ahead, proposal)));
       if (!expectsMore || this.#proposed === 0) this.#proposeHeld();
     });
-    // It has overtaken its base, as can happen when the leader changes.
-    if (outcome.kind === "skipped" && (await this.confirm(ahead)) && this.#position === link.base)
+    if (outcome.kind !== "skipped") return outcome;
+    // It may have overtaken its base, as can happen when the leader changes.
+    this.#overtaking += 1;
+    if ((await this.confirm(ahead)) && this.#position === link.base)
       outcome = await this.#propose([], proposal);
+    this.#overtaking -= 1;
     if (outcome.kind === "skipped") this.#lose(id);
     return outcome;
   }

@@ -94,9 +94,7 @@ async function proposeAll(replica: PageReplica, proposal: Proposal): Promise<boo
 
 /** Holds a piece back well before execution would pause, so that a replica with a slower disk still answers reads. */
 async function untilSaved(replica: PageReplica, store: PageStore): Promise<void> {
-  const { saveBytes, mostUnsavedBytes } = store.sizes;
-  const mayGoOn = (): boolean =>
-    store.uncommittedBytes() <= Math.max(saveBytes, mostUnsavedBytes / 2) || replica.lackOfSpace !== null;
+  const mayGoOn = (): boolean => !store.isBehind || replica.lackOfSpace !== null;
   const deadline = replica.clock.now() + PATIENCE_MS;
   while (replica.isOpen && !mayGoOn() && replica.clock.now() < deadline) await pause(replica, AGAIN_MS);
 }
@@ -138,7 +136,7 @@ function stagedIn(replica: PageReplica): Staged | null {
 /** Resolves with whether the log has taken it. If pieces stay behind, `discardAbandoned` tries again. */
 export async function abort(replica: PageReplica, id: StateId): Promise<boolean> {
   try {
-    await replica.propose({ kind: "abort", id });
+    await propose(replica, { kind: "abort", id });
     return true;
   } catch (error) {
     if (!isBusy(error)) replica.report("the pieces of an unfinished transaction cannot be discarded", error);

@@ -28,6 +28,8 @@ export interface LockRequest {
 const ANSWER_MS = 250;
 /** A new leader grants nothing for so long, so that the holder can claim the lock again, and finish its transaction. */
 const GRACE_MS = 100;
+/** A replica that has written so recently will probably ask again, so it does not pay to keep the lock while idle. */
+const CONTENDED_MS = 10;
 
 export function encodeLockRequest({ from, wish, number, leaseMs, handover }: LockRequest): Uint8Array {
   const writer = ByteWriter.forShort();
@@ -48,8 +50,8 @@ export class LockKeeper {
   #ballot = 0;
   #graceUntil = 0;
   #holder: Asker | null = null;
-  /** What the last holder has left. Only while nobody has held the lock since. */
-  #handover: Uint8Array | undefined;
+  /** The release of the last holder, if that has a handover, and nobody has held the lock since. */
+  #release: Asker | null = null;
   /** By replica, in the order of their first requests. */
   readonly #waiting = new Map<number, Asker>();
   readonly #reservation: Reservation;
@@ -72,7 +74,7 @@ export class LockKeeper {
     answer(this.#holder, Answer.held);
     for (const asker of this.#waiting.values()) answer(asker, Answer.lost);
     this.#holder = null;
-    this.#handover = undefined;
+    this.#release = null;
     this.#waiting.clear();
     clock.cancel(this.#timer);
   }
@@ -105,7 +107,7 @@ export class LockKeeper {
     if (isHolder) {
       answer(this.#holder, Answer.lost);
       this.#holder = null;
-      this.#handover = asker.handover;
+      this.#release = asker.handover === undefined ? null : asker;
     }
     if (wish === Wish.acquire && !isHolder) {
       // It keeps its place if its earlier request has timed out.
@@ -127,12 +129,15 @@ export class LockKeeper {
       this.#holder = { ...next, askedAt: now };
     }
     const holder = this.#holder;
-    const isWanted = this.#waiting.size > 0;
+    const release = this.#release;
+    const isContended =
+      release !== null && release.from !== holder?.from && now < release.askedAt + CONTENDED_MS;
+    const isWanted = this.#waiting.size > 0 || isContended;
     if (holder !== null) {
       const hasNews = holder.wish === Wish.acquire || (holder.wish === Wish.keep && isWanted);
       if (hasNews || now >= dueTimeOf(holder))
-        answer(holder, isWanted ? Answer.wanted : Answer.held, this.#handover);
-      this.#handover = undefined;
+        answer(holder, isWanted ? Answer.wanted : Answer.held, this.#release?.handover);
+      this.#release = null;
     }
     clock.cancel(this.#timer);
     if (holder !== null || next !== undefined)

@@ -1,6 +1,7 @@
 // A replica's side of the write lock. It keeps the lock until another replica wants it, so a lone writer asks once.
 
 import { allKnow } from "../../../base/protocol-versions.js";
+import { inTime } from "../../../base/wait.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { isBusy } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
@@ -23,6 +24,8 @@ const RENEWAL_MS = 250;
 
 /** What travels with the lock, from one holder to the next. */
 export interface HandedOver {
+  /** Whether it has entries that are yet to be proposed, and which a release would overtake. */
+  readonly isHoldingBack: boolean;
   handOver(): Uint8Array;
   /** The bytes are empty unless the last holder has released the lock. */
   receive(handover: Uint8Array): void;
@@ -37,6 +40,7 @@ export class WriteLock {
   #isWanted = false;
   #isAsking = false;
   #grantedAt = 0;
+  #onRelease = (): void => {};
   #requests = 0;
   #leaseMs = LEASE_MS;
   readonly #reservedMs: number;
@@ -72,7 +76,7 @@ export class WriteLock {
 
   /** Call this between two transactions. */
   offer(): void {
-    if (this.#users === 1 && this.isShareOver) this.release();
+    if (this.#users === 1 && this.isShareOver && !this.#chain?.isHoldingBack) this.release();
   }
 
   /** The next trial is expected to take this long. */
@@ -100,6 +104,7 @@ export class WriteLock {
     if (!this.isHeld) return;
     this.isHeld = false;
     void this.#ask(Wish.release, this.#chain?.handOver());
+    this.#onRelease();
   }
 
   async #keepAsking(): Promise<void> {
@@ -111,11 +116,21 @@ export class WriteLock {
       const answer = await this.#ask(wish);
       // The answer to `keep` may come after a release.
       if (answer !== null && (wish === Wish.acquire || this.isHeld)) this.#onAnswer(answer);
+      if (wish === Wish.acquire && this.#chain !== undefined) await this.#untilRenewalIsDue();
       if (answer !== null) continue;
       if (this.#users === 0) this.isHeld = false;
       await waitUntil(replica, () => replica.leader !== leader, { at: replica.clock.now() + RETRY_MS });
     }
     this.#isAsking = false;
+  }
+
+  /** A lock that others want is mostly passed on within its share, so asking to keep it would only cost messages. */
+  async #untilRenewalIsDue(): Promise<void> {
+    if (!this.isHeld || !this.#isWanted) return;
+    const released = new Promise<void>((resolve) => {
+      this.#onRelease = resolve;
+    });
+    await inTime(this.#replica.clock, 2 * CHAINED_SHARE_MS, released);
   }
 
   #onAnswer(bytes: Uint8Array): void {
