@@ -109,6 +109,8 @@ test("a caller that waits for a fenced replica gets an error at once", async () 
     at = c.clock.now() + 1;
     watch(c.replica(bad).propose({ key: 1, text: "x" }));
     watch(c.replica(bad).read("state"));
+    // Its heartbeat brings the digests while those calls wait.
+    void c.replica(leader).read("state");
     return false;
   });
   for (let i = 0; i < 5; i += 1) await new Promise(setImmediate);
