@@ -23,6 +23,7 @@ import { IN_MEMORY, replicaInMemory } from "./in-memory.js";
 import { Listeners } from "./listeners.js";
 import { isLone, LONE_OPTIONS, platformCheckingMembers, refuseMember } from "./lone-replica.js";
 import { addSqlMetrics } from "./metrics.js";
+import { isNextWorker, standIn } from "./next-workers.js";
 import { type Opened, openOnce } from "./open-databases.js";
 import type { Entry } from "./pages/changes/entry.js";
 import { pagesFolder } from "./pages/files/node-disk.js";
@@ -137,10 +138,15 @@ const OPTIONS = [
 /**
  * Starts a replica of an SQLite database, or returns the one that this process already runs on that directory. Throws a
  * `TypeError` if an option is invalid, or names another replica than that. Other problems reject `started()` and
- * `ready()`, or resolve `crashed`.
+ * `ready()`, or resolve `crashed`. In `next build` it starts nothing, migrations are skipped, and queries fail.
  */
 export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
   checkKnown("openDatabase", options, OPTIONS);
+  // Before the values are checked, because a build seldom has the variables that they come from.
+  if (isNextWorker() && options.dataDir !== IN_MEMORY) {
+    const database: Record<keyof ReplicatedDatabase, unknown> = standIn();
+    return database as ReplicatedDatabase;
+  }
   const {
     busyTimeoutMs = 15_000,
     idleTransactionMs = 5000,

@@ -34,7 +34,7 @@ export async function lockDirectory(path: string, wait: LockWait = NO_WAIT): Pro
   let lock: DirectoryLock | undefined;
   try {
     await makeDirectory(path);
-    lock = await take(path, "stop that process, or use another data directory", wait);
+    lock = await take(path, adviceIfInUse(), wait);
     // Only informs users, so a full disk is no reason to fail.
     await writeFile(file, `${process.pid}\n`, { mode: 0o600 }).catch((error) => {
       if (!isNoSpace(error)) throw error;
@@ -50,6 +50,15 @@ export async function lockDirectory(path: string, wait: LockWait = NO_WAIT): Pro
       await lock.release();
     },
   };
+}
+
+/** If each worker simply got another directory, each would silently have data of its own. */
+function adviceIfInUse(): string {
+  // Loaded only in a child process. The types describe it as an ES module.
+  const cluster = process.send && (process.getBuiltinModule("node:cluster") as { isWorker?: boolean });
+  return cluster?.isWorker
+    ? "workers of node:cluster cannot share it, so give each its own id, address and directory in one cluster, or let them call a server"
+    : "stop that process, or use another data directory";
 }
 
 /** Like `lockDirectory`, but only for reading: the directory must exist, and nothing in it changes. */

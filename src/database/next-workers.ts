@@ -1,0 +1,62 @@
+// Next.js also loads an application's modules in short-lived workers: in `next build`, and in `next dev` for each route
+// with a parameter. A replica there would take the server's directory, or join production from a build machine. So
+// they get a stand-in. Rule: what a module does to set its database up succeeds, and whatever would use data fails,
+// because an empty database would be rendered into static pages.
+
+const NO_REPLICA =
+  'Synod starts no replica in next build or generateStaticParams. To render this route for each request, call "await connection()" of next/server before its query. ' +
+  "Run migrations in database.exclusively(), which is skipped here. For data in static pages, use a client of synod sql serve";
+
+export function isNextWorker(): boolean {
+  const { NEXT_PHASE, IS_NEXT_WORKER } = process.env;
+  return NEXT_PHASE === "phase-production-build" || IS_NEXT_WORKER === "true";
+}
+
+function refuse(): never {
+  throw new Error(NO_REPLICA);
+}
+
+async function reject(): Promise<never> {
+  refuse();
+}
+
+async function skip(): Promise<void> {}
+
+/** It has every property of a database. */
+export function standIn() {
+  const sqlite3 = { Database: refuse, verbose: (): object => sqlite3 };
+  const itself = (): object => database;
+  const database = {
+    started: skip,
+    ready: skip,
+    crashed: new Promise<never>(() => {}),
+    exclusively: skip,
+    applyPrismaMigrations: async () => [],
+    listen: async () => ({ url: "", close: skip }),
+    lead: () => () => {},
+    on: itself,
+    once: itself,
+    off: itself,
+    close: skip,
+    [Symbol.asyncDispose]: skip,
+    fetch: reject,
+    prismaFetch: reject,
+    sqlite3,
+    watch: refuse,
+    status: refuse,
+    measurements: refuse,
+    members: refuse,
+    catchUp: reject,
+    snapshot: reject,
+    transferLeadership: reject,
+    addMember: reject,
+    promoteMember: reject,
+    removeMember: reject,
+    updateMember: reject,
+    changeQuorums: reject,
+    changeLeaderLease: reject,
+    changePriority: reject,
+    keepState: reject,
+  };
+  return database;
+}
