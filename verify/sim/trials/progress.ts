@@ -139,6 +139,8 @@ function slowUntil({ hosts }: HealedCore): number {
 
 /** The complete logical state is the same on all replicas (13). */
 async function sameHash(core: HealedCore, end: number): Promise<boolean> {
+  // A lease may have expired while the watches were catching up.
+  if (!core.isLevel && !(await core.levelAgain("before the hash", end - core.world.queue.now))) return false;
   const hashes = new Map<ReplicaId, string>();
   for (const host of core.holders) {
     const note = (answer: KvAnswer) =>
