@@ -146,6 +146,12 @@ test("a migration that begins without a leader still has foreign keys off", () =
     assert.deepEqual(await client.rows("SELECT * FROM child"), [[1n], [2n]]);
   }));
 
+test("engine closing pragma: without a majority, only the transaction of migrate() fails", () =>
+  onCluster(async ({ client, id }, _other, cluster) => {
+    cluster.isolate(id);
+    await assert.rejects(client.migrate([TABLE]), BUSY);
+  }));
+
 test("the leader's daily check raises an alarm for a wrong page with a right checksum, until that is mended", () =>
   onCluster(async (follower, leader, cluster) => {
     await leader.client.script(`${TABLE}; INSERT INTO t VALUES ('a')`);

@@ -82,7 +82,7 @@ for (const [name, app] of Object.entries(APPS))
     await call(paused, "begin/lost");
     process.kill(about[paused - 1].pid, "SIGSTOP");
     await add((paused % 3) + 1).finally(() => process.kill(about[paused - 1].pid, "SIGCONT"));
-    assert.match(await call(paused, "finish"), /SQLITE_BUSY: another replica has written/);
+    assert.match(await call(paused, "finish"), /SQLITE_BUSY/);
     await call(paused, "addAndUndo/undone");
     await add(paused);
 

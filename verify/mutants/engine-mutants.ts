@@ -150,6 +150,14 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     tests: SESSIONS,
   },
   {
+    name: "engine closing pragma",
+    what: "the pragma that ends libSQL's migrate() needs the cluster",
+    file: "src/database/sessions/session.ts",
+    find: "hasForeignKeys !== null",
+    replace: "hasForeignKeys === false",
+    tests: SESSIONS,
+  },
+  {
     name: "engine open rebuild",
     what: "others write while a migrator has foreign keys off",
     file: "src/database/sessions/session.ts",

@@ -198,13 +198,6 @@ const SQL_BUGS: readonly Mutant[] = [
     replace: "",
   },
   {
-    name: "pages migrate pragma fails",
-    what: "the pragma that ends libSQL's migrate() needs the cluster",
-    file: "src/database/sessions/session.ts",
-    find: "hasForeignKeys !== null",
-    replace: "hasForeignKeys === false",
-  },
-  {
     name: "pages gone client stays",
     what: "the stream of a client that has gone keeps its transaction",
     file: "src/sqlite/database/hrana/service.ts",

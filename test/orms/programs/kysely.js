@@ -2,12 +2,18 @@
 import assert from "node:assert/strict";
 import { betterAuth } from "better-auth";
 import { getMigrations } from "better-auth/db/migration";
-import { Kysely } from "kysely";
+import { Kysely, SqliteDialect } from "kysely";
 import { Migrator } from "kysely/migration";
 import { LibsqlDialect } from "kysely-libsql";
+import { kyselyDialect } from "synod/database";
 import { clientOf, closeAll, databases } from "./replicas.js";
 
-const dialects = databases.map((database) => new LibsqlDialect({ client: clientOf(database) }));
+// With openDatabase, the first replica has our own dialect.
+const dialects = databases.map((database, i) =>
+  i === 0 && database.sqlite3
+    ? kyselyDialect(database, SqliteDialect)
+    : new LibsqlDialect({ client: clientOf(database) }),
+);
 const dbs = dialects.map((dialect) => new Kysely({ dialect }));
 async function up(db) {
   await db.schema.createTable("counters").ifNotExists().addColumn("n", "integer").execute();

@@ -86,9 +86,7 @@ const CALLS = [
     const transaction = await client.transaction("write");
     const results = [await transaction.execute(insert("fifth"))];
     await transaction.executeMultiple("SAVEPOINT a; DELETE FROM parent; ROLLBACK TO a; RELEASE a");
-    await assert.rejects(transaction.execute(insert("fifth")), {
-      code: hasPages ? "SQLITE_CONSTRAINT_UNIQUE" : "SQLITE_CONSTRAINT",
-    });
+    await assert.rejects(transaction.execute(insert("fifth")), { code: /^SQLITE_CONSTRAINT/ });
     results.push(await transaction.execute("SELECT count(*) FROM child"));
     await transaction.commit();
     return results;

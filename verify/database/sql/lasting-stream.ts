@@ -49,6 +49,8 @@ export class LastingStream implements UsedStream {
     const outcome = await running;
     const commits = /(?:COMMIT|RELEASE outer)$/.test(sql);
     if (commits) assert.ok(connection.session.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
+    if (sql.endsWith("BEGIN"))
+      assert.ok(!connection.session.isAutocommit, "staysAtomic: BEGIN has begun nothing");
     if (!(outcome instanceof SqlError)) return { ...outcome, columns: [] };
     assert.doesNotMatch(
       sql,

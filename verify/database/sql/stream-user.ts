@@ -87,6 +87,9 @@ export class StreamUser {
 
   /** The first attempt may only report the loss. */
   async #dropTemporary(): Promise<void> {
+    const { dice, statements } = this.#stage;
+    // Few other faults meet a BEGIN.
+    if (!this.#isInDoubt && dice.chance(0.7)) await this.#transact("BEGIN", () => statements.write());
     for (let attempts = 0; attempts < 2 && !this.#isInDoubt; attempts += 1)
       if (await this.#single(plain("DROP TABLE IF EXISTS temp.notes"))) return;
     this.#isInDoubt = true;
