@@ -39,7 +39,7 @@ test("a connection outlasts a lost commit with its pragmas, and reports the loss
     ]);
   }));
 
-test("if BEGIN gets no lock, the statements behind it fail instead of committing one by one", () =>
+test("lasting begin forgotten: if BEGIN gets no lock, the statements behind it fail", () =>
   onCluster(async (one, _other, cluster) => {
     const { run } = connect(one);
     await run(TABLE);

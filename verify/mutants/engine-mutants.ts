@@ -158,6 +158,14 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     tests: SESSIONS,
   },
   {
+    name: "lasting begin forgotten",
+    what: "after a BEGIN that got no lock, statements commit one by one",
+    file: "src/database/sessions/lasting-connection.ts",
+    find: "this.session.endTransaction(outcome);",
+    replace: "",
+    tests: "src/database/lasting-connections.test.ts",
+  },
+  {
     name: "engine open rebuild",
     what: "others write while a migrator has foreign keys off",
     file: "src/database/sessions/session.ts",

@@ -177,13 +177,6 @@ const SQL_BUGS: readonly Mutant[] = [
     replace: "true",
   },
   {
-    name: "lasting begin forgotten",
-    what: "after a BEGIN that got no lock, statements commit one by one",
-    file: "src/database/sessions/lasting-connection.ts",
-    find: "this.session.endTransaction(outcome);",
-    replace: "",
-  },
-  {
     name: "lasting rollback refused",
     what: "the ROLLBACK after a failed commit fails, and an ORM loses count",
     file: "src/database/sessions/lasting-connection.ts",
