@@ -28,9 +28,10 @@ test("semicolons and dots in quotes, comments and triggers end no statement", as
     assert.deepEqual(await readBytewise(Buffer.from(`\ufeff${SCRIPT}`, encoding)), ITEMS);
 });
 
-test("a script in another encoding is refused", async () => {
+test("a script in another encoding, or without line feeds, is refused", async () => {
   for (const bytes of [Buffer.from(SCRIPT, "latin1"), Buffer.from("SELECT 1;", "utf16le")])
     await assert.rejects(readBytewise(bytes), /not text in UTF-8/);
+  await assert.rejects(readBytewise(Buffer.from("-- seed\rSELECT 1;\r")), /carriage returns/);
 });
 
 test("the prompt holds back a transaction that may write until its end", () => {

@@ -82,13 +82,18 @@ export function itemsOf(script: string): Item[] {
 export async function* itemsIn(input: AsyncIterable<Uint8Array>): AsyncIterable<Item[]> {
   const reader = new ScriptReader();
   let rest = "";
+  let isOneLine = true;
   for await (const text of decoded(input)) {
     const lines = text.split("\n");
     lines[0] = rest + lines[0];
     rest = lines.pop()!;
+    isOneLine &&= lines.length === 0;
     checkLength(rest);
     yield lines.flatMap((line) => reader.addLine(line));
   }
+  // To SQLite such a script is one line, so its first comment would silently hide all the rest.
+  if (isOneLine && rest.trimEnd().includes("\r"))
+    throw new ShellError("the lines of the script end with carriage returns: save it with line feeds");
   yield [...reader.addLine(rest), ...reader.takeRest()];
 }
 
