@@ -87,6 +87,27 @@ test("a rebuild without a transaction makes other writers wait, or else keeps th
     assert.deepEqual(await run("SELECT count(*) AS n FROM t"), [{ n: 4 }]);
   }));
 
+test("a rebuild notices a write to the original on its own connection, and allows those to the copy", () =>
+  onCluster(async (one) => {
+    const { run } = connect(one);
+    await run(TABLE, COPY[0]!, INSERT, COPY[1]!, INSERT);
+    await assert.rejects(run("DROP TABLE t"), /t is not dropped/);
+    await run(
+      "DROP TABLE spare",
+      ...COPY,
+      "UPDATE spare SET a = 2",
+      "CREATE INDEX i ON spare (a)",
+      ...COPY_BACK,
+    );
+    assert.deepEqual(await run("SELECT sum(a) AS n FROM t"), [{ n: 4 }]);
+  }));
+
+test("the adapters refuse an object as a value", () =>
+  onCluster(async (one) => {
+    for (const value of [{}, [1], Promise.resolve()])
+      await assert.rejects(query(connect(one).db, "SELECT ?", [value]), TypeError);
+  }));
+
 test("interrupt() ends one waiting statement", () =>
   onCluster(async (one, other, cluster) => {
     const { db, run } = connect(one);

@@ -495,6 +495,8 @@ test("exclusive work cannot write once another replica has", () =>
 
 test("a migration of Prisma is one transaction, with foreign keys and quotes as Prisma has them", () =>
   onCluster(async ({ client, sessions }) => {
+    const logged: string[] = [];
+    sessions.context.observations.slowLog = { thresholdMs: 0, write: ({ sql }) => logged.push(sql) };
     const folder = scratchFolder();
     const migrations = [
       `${FAMILY} CREATE VIEW v AS SELECT id, "text" FROM child;`,
@@ -510,6 +512,7 @@ test("a migration of Prisma is one transaction, with foreign keys and quotes as 
       applyPrismaMigrations(prismaMigrator(sessions), folder),
       /2_step has failed: FOREIGN KEY/,
     );
+    assert.match(logged.join(), /SELECT id, \? FROM child/);
     assert.deepEqual(await client.rows('SELECT * FROM "v"'), [[2n, "text"]]);
     await assert.rejects(client.rows('SELECT "typo" FROM v'), /no such column/);
   }));

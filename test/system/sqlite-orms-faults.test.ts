@@ -16,13 +16,13 @@ interface App {
   readonly heading: string;
   readonly folder: string;
   readonly edit?: (program: string) => string;
-  /** Its migrator does not turn foreign keys off by itself. */
+  /** It has `tryCarelessly`, which makes the usual mistakes with that ORM. */
   readonly canBeCareless?: boolean;
   /** A process then makes one call at a time. */
   readonly mixesTransactions?: boolean;
 }
 
-const TYPEORM = { heading: "TypeORM", folder: "typeorm" };
+const TYPEORM = { heading: "TypeORM", folder: "typeorm", canBeCareless: true };
 const older = (program: string): string => program.replace('"typeorm"', '"typeorm-0"');
 const onSqlite3 = (program: string): string =>
   older(program).replace(
@@ -34,7 +34,7 @@ const APPS: Readonly<Record<string, App>> = {
   Sequelize: { heading: "Sequelize", folder: "sequelize", canBeCareless: true },
   "TypeORM 1": TYPEORM,
   "TypeORM 0.3": { ...TYPEORM, edit: older },
-  "TypeORM 0.3 on sqlite3": { ...TYPEORM, edit: onSqlite3, mixesTransactions: true },
+  "TypeORM 0.3 on sqlite3": { ...TYPEORM, edit: onSqlite3, mixesTransactions: true, canBeCareless: false },
   MikroORM: { heading: "MikroORM", folder: "mikro-orm" },
 };
 

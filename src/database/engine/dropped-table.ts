@@ -17,8 +17,6 @@ export function checkDrop(handle: Handle, table: string): void {
         .length === 0
     )
       continue;
-    throw refused(
-      `dropping ${table} would delete or change rows of ${child}: ${WAY_OUT}`,
-    );
+    throw refused(`dropping ${table} would delete or change rows of ${child}: ${WAY_OUT}`);
   }
 }

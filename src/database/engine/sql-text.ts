@@ -106,13 +106,13 @@ export function withBackticks(sql: string): string {
 }
 
 /** The start of the statement on one line, without comments, and with `?` for each text, blob and number. */
-export function withoutLiterals(whole: string): string {
+export function withoutLiterals(whole: string, quotesOfTexts = "'"): string {
   const sql = whole.slice(0, LONGEST_SHOWN);
   let text = "";
   let from = 0;
   for (const { opening, start, end } of marksIn(sql)) {
     text += sql.slice(from, start).replace(NUMBER, "?");
-    if (opening === "'") text += "?";
+    if (quotesOfTexts.includes(opening)) text += "?";
     else text += opening === "--" || opening === "/*" ? " " : sql.slice(start, end);
     from = end;
   }

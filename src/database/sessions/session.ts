@@ -9,6 +9,7 @@ import { NO_RESULT, type Outcome } from "../../sqlite/database/machine/results.j
 import { sqlErrorOf } from "../../sqlite/database/sessions/sessions.js";
 import { busy, clientHasGone, idleForTooLong, SqlError } from "../../sqlite/database/statements/sql-error.js";
 import type { Mode } from "../engine/connection.js";
+import { withoutLiterals } from "../engine/sql-text.js";
 import type { StreamValues } from "../engine/stream-values.js";
 import type { Snapshot } from "../pages/blocks.js";
 import { errorOf, type Form, type Task, type TaskResult } from "../threads/messages.js";
@@ -111,7 +112,7 @@ export class Session {
     if (this.#rebuild !== null) {
       // The statements of a script travel together.
       this.#rebuild.see(queries[0]!.sql, this.isAutocommit && queries.length === 1);
-      if (this.isAutocommit && !this.#rebuild.isStep) this.#leaveTurn();
+      if (this.isAutocommit && !this.#rebuild.isWatched) this.#leaveTurn();
     }
     const result = await this.#step(queries, () => this.#dispatch(queries, mostBytes));
     return result instanceof SqlError ? [result] : result === null ? [NO_RESULT] : outcomesOf(result);
@@ -120,7 +121,7 @@ export class Session {
   /** Outside a transaction: runs the statements as one. An error instead of outcomes is about all of them. */
   async runWhole(queries: readonly Query[], mode: Mode, mostBytes: number): Promise<Outcome[] | SqlError> {
     assert(this.isAutocommit, "transactions are not nested");
-    const result = await this.#step(queries, () =>
+    const result = await this.#step(mode === "prisma" ? queries.map(asLogged) : queries, () =>
       this.#runAlone(this.#taskOf(queries, "whole", mostBytes, mode)),
     );
     return result instanceof SqlError ? result : outcomesOf(result);
@@ -274,7 +275,7 @@ export class Session {
       const result = await this.#read(task, createsTemporary);
       if (!result.needsLock) return result;
     }
-    if (this.#home !== null || this.#origin === "migrator" || this.#rebuild?.isStep)
+    if (this.#home !== null || this.#origin === "migrator" || this.#rebuild?.isWatched)
       return this.#runInTurn(await this.#beginWriting(false), task);
     this.#writers.checkRoom();
     return this.#adopt(await this.#writers.write(task, this));
@@ -362,7 +363,7 @@ export class Session {
     task: Task,
     mustStayOpen = task.form === "describe",
   ): Promise<TaskResult> {
-    const rebuild = this.#rebuild?.isStep ? this.#rebuild : null;
+    const rebuild = this.#rebuild?.isWatched ? this.#rebuild : null;
     let isCommitting = false;
     try {
       rebuild?.beforeStep(attempt.base.id);
@@ -374,7 +375,7 @@ export class Session {
         await attempt.finish(ran, { isFollowed: this.#writers.isFollowed, leave });
       // The ORMs on a lasting connection would hide an error of ROLLBACK, so they see no rows that may get lost.
       else if (result.failure !== null || this.#origin === "lasting") await attempt.confirmBase();
-      rebuild?.afterStep(isCommitting ? attempt.id : attempt.base.id, result.failure === null);
+      rebuild?.afterStep(isCommitting ? attempt.id : attempt.base.id, result.failure === null, ran.tables);
       this.#adopt(doneOn(attempt.thread, task, result));
       if (result.binding === "transaction") return result;
       // A constraint ends a transaction only if the SQL has asked for that, as with OR ROLLBACK.
@@ -425,6 +426,11 @@ export class Session {
 function leading(queries: readonly Query[], test: (kind: StatementKind) => boolean): readonly Query[] {
   const end = queries.length === 1 ? -1 : queries.findIndex(({ sql }) => !test(kindOf(sql)));
   return end < 0 ? queries : queries.slice(0, Math.max(end, 1));
+}
+
+/** In a migration of Prisma, double quotes may enclose a value. */
+function asLogged({ sql }: Query): Query {
+  return plainQuery(withoutLiterals(sql, `'"`));
 }
 
 function outcomesOf({ results, failure }: TaskResult): Outcome[] {

@@ -45,6 +45,9 @@ export interface Sqlite3Statement extends Sqlite3Queries<[]> {
 /** One connection. Its calls run one at a time, in their order. Foreign keys are off at first. */
 export interface Sqlite3Database extends Sqlite3Queries<[sql: string]> {
   readonly open: boolean;
+  /** The package lacks these two. They tell what the calls that have ended have left. */
+  readonly inTransaction: boolean;
+  readonly hasForeignKeys: boolean;
   readonly prepare: Sqlite3Method<[sql: string], void, Sqlite3Statement>;
   exec(script: string, callback?: (error: Sqlite3Error | null) => void): this;
   serialize(work?: () => void): this;

@@ -57,6 +57,14 @@ class Database extends EventEmitter implements Sqlite3Database {
     this.#calls.add(this, callback, () => this.#become("open"));
   }
 
+  get inTransaction(): boolean {
+    return !this.#calls.connection.session.isAutocommit;
+  }
+
+  get hasForeignKeys(): boolean {
+    return this.#calls.connection.session.values.pragmas.foreign_keys !== 0;
+  }
+
   prepare(sql: string, ...given: unknown[]): Statement {
     return this.#statementOf(sql).compile(given);
   }

@@ -44,6 +44,10 @@ export function query(
   return new Promise((resolve, reject) => {
     const [, second] = statementsOf(sql);
     if (second !== undefined) throw new RangeError("the SQL has several statements: send each by itself");
+    if (values.some((value) => Object(value) === value && !ArrayBuffer.isView(value)))
+      throw new TypeError(
+        "an object cannot be stored: await it, or convert it to a text, a number or a buffer",
+      );
     connection.all(sql, values, function (error, rows) {
       if (error === null) resolve({ rows, changes: this.changes, lastID: this.lastID });
       else reject(error);

@@ -7,6 +7,7 @@ import { Pool, query } from "./pool.js";
 /** What we use of TypeORM's. */
 interface QueryRunner {
   readonly isTransactionActive: boolean;
+  beforeMigration(): Promise<void>;
   connect(): Promise<object>;
   release(): Promise<void>;
 }
@@ -53,13 +54,26 @@ function withOwnConnection(runner: QueryRunner, pool: Pool): QueryRunner {
     connection ??= pool.take();
     return expoConnectionOf(connection);
   };
-  runner.release = () => {
-    // An open transaction must not reach the next runner. It ends when it has been idle.
-    if (connection !== null && !runner.isTransactionActive) {
-      pool.giveBack(connection);
-      connection = null;
-    }
-    return release();
+  const beforeMigration = runner.beforeMigration.bind(runner);
+  let hasMigrated = false;
+  runner.beforeMigration = () => {
+    hasMigrated = true;
+    return beforeMigration();
+  };
+  runner.release = async () => {
+    await release();
+    const used = connection;
+    // A runner for SQLite can go on after its release. If it does not, its transaction ends when it has been idle.
+    if (used === null || runner.isTransactionActive) return;
+    connection = null;
+    await new Promise<void>((resolve) => used.wait(resolve));
+    if (!used.inTransaction && used.hasForeignKeys) return pool.giveBack(used);
+    used.close();
+    // A migration that fails leaves foreign keys off, and has an error of its own.
+    if (hasMigrated) return;
+    throw new Error(
+      "a transaction or PRAGMA foreign_keys = OFF would reach other callers, and is undone: use transaction(), or begin and end it on one query runner",
+    );
   };
   return runner;
 }

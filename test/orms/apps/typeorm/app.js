@@ -1,4 +1,5 @@
 // The application with TypeORM.
+import assert from "node:assert/strict";
 import { database } from "./database.js";
 import { migrate, source } from "./guide.js";
 
@@ -29,3 +30,11 @@ export const add = (name, pause) =>
     await pause();
     await outer.transaction((inner) => inner.save("pets", { user }));
   });
+
+export async function tryCarelessly() {
+  source.migrations.push({ name: "failing1700000000003", up: (runner) => runner.query("SELEKT") });
+  await assert.rejects(migrate(), /syntax error/);
+  source.migrations.pop();
+  assert.deepEqual(await rows("PRAGMA foreign_keys"), [{ foreign_keys: 1 }]);
+  for (const sql of ["BEGIN", "PRAGMA foreign_keys = OFF"]) await assert.rejects(rows(sql), /query runner/);
+}
