@@ -111,6 +111,7 @@ test("a person at the prompt keeps no writer waiting, can interrupt, and has a h
     "BEGIN;\rINSERT OR ROLLBACK INTO typed VALUES (1);\rDELETE FROM typed;\rCOMMIT;\r",
     /rolled back.*sql> /s,
   );
+  await type("CREATE TABLE copy AS SELECT * FROM typo;\rDROP TABLE typed;\r", /discarded.*sql> /s);
   await type("BEGIN; DELETE FROM typed;\r", /transaction> /);
   await type("\x03", /discarded.*sql> /s);
   await type(`PRAGMA foreign_keys = OFF; SELECT 1; INSERT INTO typed ${ENDLESS};\r`, /\(1 row\)/);

@@ -92,6 +92,11 @@ export class Prompt {
     } catch (error) {
       if (!(error instanceof ShellError)) throw error;
       console.error(`Error: ${printableLine(error.message)}`);
+      // The rest of a pasted script counts on what has failed, as a DROP TABLE does on its copy.
+      if (this.#lines.splice(0).length > 0) {
+        console.error("The lines after it are discarded.");
+        this.#discardEntry();
+      }
     } finally {
       this.#running = null;
     }
