@@ -3,6 +3,7 @@
 
 const SPACE = /[ \t\n\v\f\r\ufeff]+/y;
 const WORD = /[\w$\u0080-\uffff]+/y;
+const FIRST_WORD = /^[ \n]*(\w+) /;
 const CLOSING: Readonly<Record<string, string>> = {
   "'": "'",
   '"': '"',
@@ -49,7 +50,9 @@ export function firstTokens(sql: string, most: number): string[] {
 
 /** The same in upper case, with a space between them. */
 export function headOf(sql: string, tokens: number): string {
-  return firstTokens(sql, tokens).join(" ").toUpperCase();
+  // Every statement is asked for its first word several times.
+  const word = tokens === 1 ? FIRST_WORD.exec(sql)?.[1] : undefined;
+  return (word ?? firstTokens(sql, tokens).join(" ")).toUpperCase();
 }
 
 export function isBlank(sql: string): boolean {
@@ -73,7 +76,8 @@ export function* statementsOf(script: string): Iterable<string> {
   let isInTrigger = false;
   for (const { opening, end } of marksIn(script)) {
     if (opening !== ";") continue;
-    const head = headOf(script.slice(partStart, end), 7);
+    const part = script.slice(partStart, end);
+    const head = headOf(part, 1) === "INSERT" ? "INSERT" : headOf(part, 7);
     partStart = end;
     isInTrigger = isInTrigger ? head !== "END" : TRIGGER.test(head);
     if (isInTrigger) continue;
