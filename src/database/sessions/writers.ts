@@ -42,9 +42,9 @@ export class Writers extends WriterQueue<Task, Done> {
     return false;
   }
 
-  /** Whether the turn after this one will be another of this replica. */
+  /** Whether the turn after this one will be that of a transaction here. Batches share their rounds anyway. */
   get isFollowed(): boolean {
-    return this.queue.length > 0 && !this.#context.gate.lock.isShareOver;
+    return this.queue[0]?.batch === null && !this.#context.gate.lock.isShareOver;
   }
 
   protected writeGroup(): Promise<void> {

@@ -17,6 +17,8 @@ const MOST_BLOCKS = 64;
 /** The next holder of the lock may be a little behind this replica, so it gets a few applied links too. */
 const APPLIED_LINKS = 8;
 const APPLIED_BYTES = 16 << 10;
+/** A round costs more CPU time than a small transaction. But the next one may be slow, so a link waits no longer. */
+const HOLD_MS = 10;
 /** How long a link may take before the log is asked whether it is still on its way. */
 const PATIENCE_MS = 200;
 
@@ -32,12 +34,11 @@ export class Chain {
   readonly #lost = new RecentIds();
   /** What has come with the lock, until a turn has joined it. */
   #received: Uint8Array | null = null;
-  /** How many of this replica's links are proposed, and have no outcome yet. */
-  #proposed = 0;
   /** How many were skipped, and wait for their base to be proposed again. */
   #overtaking = 0;
-  /** Each proposes a link. They wait for the next outcome, so that they share a round. */
+  /** Each proposes a link. They wait for the writers that follow, so that all share a round. */
   readonly #held: (() => void)[] = [];
+  #holdTimer: unknown;
 
   constructor(replica: PageReplica) {
     this.#replica = replica;
@@ -89,7 +90,9 @@ export class Chain {
     this.#links = [...applied, ...ahead, link];
     let outcome = await new Promise<Outcome>((resolve) => {
       this.#held.push(() => resolve(this.#propose(ahead, proposal)));
-      if (!expectsMore || this.#proposed === 0) this.#proposeHeld();
+      const { clock } = this.#replica;
+      if (expectsMore) this.#holdTimer ??= clock.at(clock.now() + HOLD_MS, () => this.#proposeHeld());
+      else this.#proposeHeld();
     });
     if (outcome.kind !== "skipped") return outcome;
     // It may have overtaken its base, as can happen when the leader changes.
@@ -103,15 +106,14 @@ export class Chain {
 
   async #propose(ahead: readonly Link[], proposal: Proposal): Promise<Outcome> {
     if (ahead.some(({ id }) => this.#lost.has(id))) return { kind: "skipped" };
-    this.#proposed += 1;
     const outcome = await commit(this.#replica, proposal);
-    this.#proposed -= 1;
     if (outcome.kind !== "applied" && outcome.kind !== "skipped") this.#lose(proposal.id);
-    this.#proposeHeld();
     return outcome;
   }
 
   #proposeHeld(): void {
+    this.#replica.clock.cancel(this.#holdTimer);
+    this.#holdTimer = undefined;
     for (const propose of this.#held.splice(0)) propose();
   }
 
