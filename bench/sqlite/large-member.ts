@@ -14,6 +14,7 @@ export interface Observed {
   residentBytes: number;
   readMs: number;
   failedReads: number;
+  elections: number;
 }
 
 const TICK_MS = 5;
@@ -23,7 +24,7 @@ const PATIENCE_MS = 3_600_000;
 
 const [packages, restore, rowsText] = process.argv.slice(5) as [string, string, string];
 const rows = Number(rowsText);
-const nothing = (): Observed => ({ blockedMs: 0, residentBytes: 0, readMs: 0, failedReads: 0 });
+const nothing = (): Observed => ({ blockedMs: 0, residentBytes: 0, readMs: 0, failedReads: 0, elections: 0 });
 let observed = nothing();
 
 const database = openDatabase({
@@ -61,6 +62,7 @@ async function keepWriting(): Promise<void> {
 
 void observe();
 await database.ready();
+let { ballot } = database.status();
 void keepReading();
 void keepWriting();
 
@@ -71,6 +73,8 @@ const requests = {
   async report(): Promise<Observed> {
     const found = observed;
     observed = nothing();
+    found.elections = Number(database.status().ballot !== ballot);
+    ({ ballot } = database.status());
     return found;
   },
 };

@@ -43,12 +43,12 @@ export async function benchLargeDatabase(megabytes: number): Promise<void> {
 
 async function onReplicas(replicas: Replicas, plainSeconds: ReadonlyMap<string, number>): Promise<void> {
   console.log(
-    "| work | takes | a plain file | ratio | event loop blocked | slowest read | failed reads | memory |\n|---|---|---|---|---|---|---|---|",
+    "| work | takes | a plain file | ratio | event loop blocked | slowest read | failed reads | elections | memory |\n|---|---|---|---|---|---|---|---|---|",
   );
   await measure(replicas, "three replicas start from the file", () =>
     Promise.all(IDS.map((id) => replicas.start(id))),
   );
-  const { leader, ballot } = await replicas.ask(1, "status");
+  const { leader } = await replicas.ask(1, "status");
   const away = IDS.find((id) => id !== leader)!;
   for (const [name, seconds] of plainSeconds)
     await measure(replicas, name, () => replicas.ask(leader, "run", name), seconds);
@@ -58,8 +58,7 @@ async function onReplicas(replicas: Replicas, plainSeconds: ReadonlyMap<string, 
   rmSync(pagesFolder(join(replicas.folder, String(away))), { recursive: true });
   await measure(replicas, "a replica catches up", () => replicas.start(away));
   const after = await replicas.ask(away, "status");
-  const elections = after.ballot === ballot ? "none" : "some";
-  console.log(`snapshots installed: ${after.counters.snapshotsInstalled}; elections: ${elections}`);
+  console.log(`snapshots installed: ${after.counters.snapshotsInstalled}`);
 }
 
 /** Prints a row, with the worst that any replica has seen until all had saved the result. */
@@ -76,6 +75,7 @@ async function measure(replicas: Replicas, name: string, work: () => unknown, pl
     `${worst("blockedMs")} ms`,
     `${worst("readMs")} ms`,
     worst("failedReads"),
+    worst("elections"),
     `${Math.round(worst("residentBytes") / 1e6)} MB`,
   ];
   console.log(`| ${cells.join(" | ")} |`);

@@ -132,7 +132,7 @@ export class PageStore implements DurableState {
 
   /** Whether so much is unsaved that execution may soon pause, and proposals be refused. */
   get isBehind(): boolean {
-    return this.uncommittedBytes() > Math.max(this.sizes.saveBytes, this.sizes.mostUnsavedBytes / 2);
+    return this.uncommittedBytes() > Math.max(this.sizes.saveBytes, this.sizes.mostUnsavedBytes / 4);
   }
 
   async commit(slot: number, meta: Uint8Array): Promise<void> {

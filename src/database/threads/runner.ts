@@ -40,6 +40,8 @@ export interface RunnerHost extends Omit<EngineHost, "openScratch"> {
 /** After this time, a group takes no further task, so that the first ones are committed. */
 const GROUP_MS = 10;
 const BLOATED_BYTES = 128 << 20;
+/** The lists of so large a transaction leave a heap that an idle worker would never give back. */
+const BLOATED_BLOCKS = 8192;
 const UNLIMITED: Conditions = { mode: "ordinary", mostBytes: 0, interruption: () => null };
 
 export function plainQuery(sql: string): Query {
@@ -119,7 +121,8 @@ export class Runner {
       // If only rows get lost, the VFS notices that by the id of the next state.
       const isSettled = tables !== null && !sealed!.hasLeftState && changes?.first.isLast !== false;
       if (isSettled) this.#settle(true);
-      const isBloated = this.#engine.instance.bytes.length > BLOATED_BYTES;
+      const isBloated =
+        this.#engine.instance.bytes.length > BLOATED_BYTES || (changes?.blocks ?? 0) > BLOATED_BLOCKS;
       return { kind: "ran", results, changes, tables, isSettled, isBloated };
     });
   }

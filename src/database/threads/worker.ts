@@ -30,6 +30,9 @@ if (job.kind === "serve") {
   const runner = new Runner(host, new Signals(job.signals));
   parentPort!.on("message", (message: Request | Notice) => {
     const reply = runner.answer(message);
-    if (reply !== null) parentPort!.postMessage(reply);
+    // A full piece has a buffer of its own, which would be garbage here.
+    const isFull = reply?.kind === "piece" && reply.piece.patches.length >= PAGE_SIZES.pieceBytes;
+    if (reply !== null)
+      parentPort!.postMessage(reply, isFull ? [reply.piece.patches.buffer as ArrayBuffer] : []);
   });
 } else inspect(job.kind, module, openPlainFile(job.path), nodeScratchDisk(dirname(job.path)));

@@ -98,6 +98,8 @@ export async function extend(file: StoredFile, size: number): Promise<void> {
   await file.sync();
 }
 
-export async function shorten(file: StoredFile, size: number): Promise<void> {
-  if ((await file.size()) > size) await file.truncate(size);
+/** In steps, because reads of the file wait for a truncation, also on the main thread, and so may the log's syncs. */
+export async function shorten(file: StoredFile, { syncBytes }: PageSizes, size: number): Promise<void> {
+  for (let left = await file.size(); left > size; left -= syncBytes)
+    await file.truncate(Math.max(size, left - syncBytes));
 }

@@ -1,6 +1,6 @@
 // The disk of the pages on Node.js.
 import { randomUUID } from "node:crypto";
-import { closeSync, constants, openSync, readSync, rmSync, statfsSync, writeSync } from "node:fs";
+import { close, closeSync, constants, openSync, readSync, rmSync, statfsSync, writeSync } from "node:fs";
 import { mkdir, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -60,7 +60,8 @@ function openTemporary(path: string): TemporaryFile {
   const descriptor = openSync(path, "wx+", 0o600);
   // Node.js closes the files of a worker that is terminated, so a file without a name leaves nothing behind.
   rmSync(path, { force: true });
-  return writableFile(path, descriptor);
+  // Closing frees its blocks, which can take long. An error could only be about bytes that nobody needs any more.
+  return { ...writableFile(path, descriptor), close: () => close(descriptor, () => {}) };
 }
 
 export function writableFile(path: string, descriptor: number): TemporaryFile {

@@ -214,8 +214,12 @@ export class SavedFile implements BlockHolder {
 
   /** Gives back the space that the saved state does not need. */
   async #trim(): Promise<void> {
-    await shorten(this.pages, this.blocks * BLOCK_BYTES);
-    await shorten(await this.generation.file(`journal-${SAVE_JOURNAL}`), 2 * this.#sizes.saveBytes);
+    await shorten(this.pages, this.#sizes, this.blocks * BLOCK_BYTES);
+    await shorten(
+      await this.generation.file(`journal-${SAVE_JOURNAL}`),
+      this.#sizes,
+      2 * this.#sizes.saveBytes,
+    );
   }
 
   /** Removes the journals that neither the saved state nor the caller needs. */

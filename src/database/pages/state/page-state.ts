@@ -107,22 +107,31 @@ export class PageState {
     checkCoverage(before, after, earlier, blocks);
     const version = this.current.version + 1;
     let { total } = this.summary;
-    const change = (block: number, sum: number, bytes: Uint8Array | null): void => {
-      if (block < before) total = (total - termOf(block, this.table.sumOf(block))) >>> 0;
-      if (block < after) total = (total + termOf(block, sum)) >>> 0;
-      this.table.change(block, version, sum, bytes);
+    const subtract = (block: number): void => {
+      // As a signed number, it needs no allocation.
+      if (block < before) total = (total - termOf(block, this.table.sumOf(block))) | 0;
     };
     this.table.reserve(after);
-    for (let block = after; block < before; block += 1) change(block, 0, null);
+    if (after < before || earlier !== null)
+      this.table.changeMany(version, (change) => {
+        const replace = (block: number, sum: number): void => {
+          subtract(block);
+          change(block, sum);
+        };
+        for (let block = after; block < before; block += 1) replace(block, 0);
+        earlier?.forEachSum(replace);
+      });
     if (earlier !== null) {
-      earlier.forEachSum((block, sum) => change(block, sum, null));
+      total += earlier.total;
       this.#unsaved.addJournal(version, earlier);
     }
     for (const block of blocks) {
-      change(block.number, block.sum, block.bytes);
+      subtract(block.number);
+      total += termOf(block.number, block.sum);
+      this.table.change(block.number, version, block.sum, block.bytes);
       this.#unsaved.addBlock(version, block, this.pins.isPinnedIn);
     }
-    this.summary = { id, size, total, staged: null };
+    this.summary = { id, size, total: total >>> 0, staged: null };
     this.#staged = null;
     this.current = { id, size, version };
     this.passed.add(id);

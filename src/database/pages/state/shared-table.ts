@@ -47,7 +47,7 @@ export class SharedTable {
 
   /** The checksum of a block in the newest state. */
   sumOf(block: number): number {
-    return Atomics.load(this.memory.sums, block);
+    return this.memory.sums[block]!;
   }
 
   reserve(blocks: number): void {
@@ -60,14 +60,26 @@ export class SharedTable {
     this.memory = { ...this.memory, ...larger };
   }
 
-  /** Without `bytes`, workers ask for the block until it is saved. */
-  change(block: number, version: number, sum: number, bytes: Uint8Array | null): void {
+  /**
+   * For blocks that are staged or cut off, and so may be millions: `visit` calls its argument for each. Workers ask for
+   * them until they are saved. Plain stores are enough, because atomic ones follow before any bytes change.
+   */
+  changeMany(version: number, visit: (change: (block: number, sum: number) => void) => void): void {
+    const { changedAt, sums, cached } = this.memory;
+    const mark = BigInt(version);
+    visit((block, sum) => {
+      changedAt[block] = mark;
+      sums[block] = sum;
+    });
+    for (let line = 0; line < cached.length; line += 1) Atomics.store(cached, line, NO_BLOCK);
+  }
+
+  change(block: number, version: number, sum: number, bytes: Uint8Array): void {
     const { changedAt, sums, cached, lines } = this.memory;
     const line = block % cached.length;
     Atomics.store(changedAt, block, BigInt(version));
     Atomics.store(sums, block, sum);
     Atomics.store(cached, line, NO_BLOCK);
-    if (bytes === null) return;
     lines.set(bytes, line * BLOCK_BYTES);
     Atomics.store(cached, line, block);
   }
