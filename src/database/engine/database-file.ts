@@ -12,6 +12,8 @@ const IMPOSSIBLE = 0xfe;
 export class DatabaseFile implements VfsFile {
   readonly #onRead: () => void;
   #hasWritten = false;
+  /** Those bytes in the last state, without which every statement would read a block from the disk. */
+  #counter: { readonly state: string; readonly bytes: Uint8Array; readonly length: number } | undefined;
   view: View;
   /** The state that SQLite's cache has pages of. */
   cachedState: string;
@@ -39,7 +41,13 @@ export class DatabaseFile implements VfsFile {
       return into.fill(IMPOSSIBLE).length;
     }
     this.#onRead();
-    return this.view.read(position, into);
+    if (position !== COUNTER_AT || into.length !== COUNTER_BYTES) return this.view.read(position, into);
+    if (this.#counter?.state !== this.view.state) {
+      const length = this.view.read(position, into);
+      this.#counter = { state: this.view.state, bytes: into.slice(), length };
+    }
+    into.set(this.#counter.bytes);
+    return this.#counter.length;
   }
 
   /** It grows with every commit. */
