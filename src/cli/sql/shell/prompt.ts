@@ -1,5 +1,6 @@
 // The shell for a person at a terminal. The prompt and all remarks go to standard error, so rows can be redirected.
 import { createInterface, type Interface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
 import { printableLine } from "../printable.js";
 import { ShellError } from "./answers.js";
 import { Entry } from "./entry.js";
@@ -7,6 +8,8 @@ import { HISTORY_LINES, History } from "./history.js";
 import type { Shell } from "./shell.js";
 
 const PING_MS = 10_000;
+/** A long paste arrives in parts. It is over after so long a silence. */
+const PASTE_PAUSE_MS = 200;
 const HELD_BACK = `Nothing runs until COMMIT or ROLLBACK, so that no writer waits while you type.
 ROLLBACK shows what it would do. Ctrl-C discards it.`;
 
@@ -92,14 +95,20 @@ export class Prompt {
     } catch (error) {
       if (!(error instanceof ShellError)) throw error;
       console.error(`Error: ${printableLine(error.message)}`);
-      // The rest of a pasted script counts on what has failed, as a DROP TABLE does on its copy.
-      if (this.#lines.splice(0).length > 0) {
-        console.error("The lines after it are discarded.");
-        this.#discardEntry();
-      }
+      await this.#discardPaste();
     } finally {
       this.#running = null;
     }
+  }
+
+  /** The rest of a pasted script counts on what has failed, as a DROP TABLE does on its copy. */
+  async #discardPaste(): Promise<void> {
+    if (this.#lines.length === 0 && this.#terminal.line === "") return;
+    do await sleep(PASTE_PAUSE_MS);
+    while (this.#lines.splice(0).length > 0);
+    this.#interrupt();
+    console.error("The lines after it are discarded.");
+    this.#discardEntry();
   }
 
   /** Ends the statement, or else discards the line, or else all that waits for its end. */
