@@ -102,6 +102,24 @@ test("a rebuild notices a write to the original on its own connection, and allow
     assert.deepEqual(await run("SELECT sum(a) AS n FROM t"), [{ n: 4 }]);
   }));
 
+test("a rebuild stays guarded beside another, and across a transaction on its own connection", () =>
+  onCluster(async (one, other) => {
+    const { run } = connect(one);
+    await run(
+      TABLE,
+      "CREATE TABLE u (a)",
+      COPY[0]!,
+      "CREATE TABLE v (a)",
+      COPY[1]!,
+      "INSERT INTO v SELECT * FROM u",
+    );
+    await run("DROP TABLE u");
+    await other.client.execute(INSERT);
+    await assert.rejects(run("DROP TABLE t"), /t is not dropped/);
+    await run("DROP TABLE spare", ...COPY, "BEGIN", INSERT, "COMMIT");
+    await assert.rejects(run("DROP TABLE t"), /t is not dropped/);
+  }));
+
 test("the adapters refuse an object as a value", () =>
   onCluster(async (one) => {
     for (const value of [{}, [1], Promise.resolve()])

@@ -4,12 +4,13 @@
 import { SqlError } from "../../sqlite/database/statements/sql-error.js";
 import { firstTokens, headOf, unquoted } from "../engine/sql-text.js";
 import type { StateId } from "../pages/blocks.js";
-import { kindOf } from "./statement-kind.js";
+import { isControl, kindOf } from "./statement-kind.js";
 
 /** How long other writers wait for the next step. */
 export const REBUILD_PAUSE_MS = 100;
 /** Enough to name each of SQLite's 2,000 columns twice. */
 const COPY_TOKENS = 10_000;
+const MOST_AT_A_TIME = 256;
 const OF_TABLE = /^(?:CREATE|DROP|ALTER) TABLE$/;
 
 interface Copy {
@@ -17,15 +18,19 @@ interface Copy {
   readonly to: string;
 }
 
+/** For one connection, on which several tables may be rebuilt at a time. */
 export class TableRebuild {
-  /** The latest new table, until its first INSERT. */
-  #created: string | null = null;
+  /** The latest new tables, until their first INSERT. */
+  #created: string[] = [];
+  /** The tables that have been copied and not yet dropped, with the names of their copies. */
+  readonly #originals = new Map<string, { readonly to: string; isOvertaken: boolean }>();
+  /** The copies of those that have been dropped, while steps follow each other. */
+  readonly #spares = new Set<string>();
+  /** What the latest statement copies or drops. */
   #copy: Copy | null = null;
-  #hasOriginal = false;
-  #dropsOriginal = false;
-  /** What the last step has left. */
+  #dropped = "";
+  /** What the last watched statement has left. */
   #state: StateId | null = null;
-  #isOvertaken = false;
   /** Whether the latest statement is a step of a rebuild. */
   isStep = false;
   /** Whether it needs `beforeStep` and `afterStep`. Sequelize sends other requests' writes on the same connection. */
@@ -37,45 +42,55 @@ export class TableRebuild {
     this.isWatched = false;
     const kind = kindOf(sql);
     if (kind === "read" || kind === "pragma") return;
-    const head = isAutocommit ? headOf(sql, 2) : "";
-    const isFirstInsert = head === "INSERT INTO" && nameOf(firstTokens(sql, 3).at(-1)!) === this.#created;
-    const copy = isFirstInsert ? copyIn(sql) : null;
-    if (isFirstInsert) this.#created = null;
-    if (head === "CREATE TABLE")
-      this.#created = nameOf(firstTokens(sql, headOf(sql, 3).endsWith(" IF") ? 6 : 3).at(-1)!);
-    const fits = copy !== null || OF_TABLE.test(head);
-    if (!isAutocommit || !(fits || this.#hasOriginal)) this.#copy = null;
-    // Copying the rows back belongs to the same rebuild.
-    if (copy !== null && copy.from !== this.#copy?.to) {
-      this.#copy = copy;
-      this.#state = null;
-      this.#isOvertaken = false;
-      this.#hasOriginal = true;
+    const head = headOf(sql, 2);
+    this.#dropped = head === "DROP TABLE" ? nameOf(firstTokens(sql, 8).at(-1)!) : "";
+    if (!isAutocommit || isControl(kind)) {
+      // What a transaction writes shows in the next base, as the writes of others do.
+      this.#originals.delete(this.#dropped);
+      this.#spares.clear();
+      return;
     }
-    this.isWatched = this.#copy !== null && (fits || !this.#isOvertaken);
-    this.isStep = this.isWatched && fits;
-    this.#dropsOriginal =
-      this.#hasOriginal && head === "DROP TABLE" && nameOf(firstTokens(sql, 8).at(-1)!) === this.#copy?.from;
+    const copy = this.#copyBy(head, sql);
+    // Copying the rows back belongs to the same rebuild.
+    this.#copy = copy !== null && this.#spares.has(copy.from) ? null : copy;
+    this.isStep = copy !== null || (OF_TABLE.test(head) && this.#originals.size + this.#spares.size > 0);
+    if (!this.isStep) this.#spares.clear();
+    this.isWatched = this.isStep || [...this.#originals.values()].some(({ isOvertaken }) => !isOvertaken);
+  }
+
+  /** Only the first INSERT into a new table counts. */
+  #copyBy(head: string, sql: string): Copy | null {
+    if (head === "CREATE TABLE") {
+      const name = nameOf(firstTokens(sql, headOf(sql, 3).endsWith(" IF") ? 6 : 3).at(-1)!);
+      this.#created = [name, ...this.#created].slice(0, MOST_AT_A_TIME);
+    }
+    const into = head === "INSERT INTO" ? nameOf(firstTokens(sql, 3).at(-1)!) : null;
+    if (into === null || !this.#created.includes(into)) return null;
+    this.#created = this.#created.filter((name) => name !== into);
+    return copyIn(sql);
   }
 
   /** Throws if the step must not run on this state. */
   beforeStep(base: StateId): void {
-    this.#isOvertaken ||= this.#state !== null && this.#state !== base;
-    if (!this.#dropsOriginal || !this.#isOvertaken) return;
-    const { from, to } = this.#copy!;
-    this.#copy = null;
+    for (const each of this.#originals.values()) each.isOvertaken ||= this.#state !== base;
+    const original = this.#originals.get(this.#dropped);
+    if (!original?.isOvertaken) return;
+    this.#originals.delete(this.#dropped);
     throw new SqlError(
       "SQLITE_ABORT",
-      `${from} is not dropped, because it may have changed since its rows were copied: drop ${to} and rebuild it in one transaction, or repeat this statement if no row is missing`,
+      `${this.#dropped} is not dropped, because it may have changed since its rows were copied: drop ${original.to} and rebuild it in one transaction, or repeat this statement if no row is missing`,
     );
   }
 
   afterStep(state: StateId, hasSucceeded: boolean, tables: readonly string[] | null): void {
-    if (tables?.some((table) => table.toLowerCase() === this.#copy?.from)) this.#isOvertaken = true;
-    // The first step is the copy.
-    if (this.#state === null && !hasSucceeded) this.#copy = null;
     this.#state = state;
-    if (this.#dropsOriginal && hasSucceeded) this.#hasOriginal = false;
+    for (const [name, original] of this.#originals) {
+      if (tables?.some((table) => table.toLowerCase() === name)) original.isOvertaken = true;
+      if (hasSucceeded && [name, original.to].includes(this.#dropped)) this.#originals.delete(name);
+      if (hasSucceeded && name === this.#dropped) this.#spares.add(original.to);
+    }
+    if (hasSucceeded && this.#copy !== null)
+      this.#originals.set(this.#copy.from, { to: this.#copy.to, isOvertaken: false });
   }
 }
 

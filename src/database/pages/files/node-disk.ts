@@ -4,6 +4,7 @@ import { close, closeSync, constants, openSync, readSync, rmSync, statfsSync, wr
 import { mkdir, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
+import { isMainThread } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
 import type { StatePlace } from "../../../library/machine/machine.js";
 import { renameFile, syncDirectory } from "../../../library/node/directory/file-names.js";
@@ -60,6 +61,8 @@ function openTemporary(path: string): TemporaryFile {
   const descriptor = openSync(path, "wx+", 0o600);
   // Node.js closes the files of a worker that is terminated, so a file without a name leaves nothing behind.
   rmSync(path, { force: true });
+  // The end of a worker would cancel a close that is still queued.
+  if (!isMainThread) return writableFile(path, descriptor);
   // Closing frees its blocks, which can take long. An error could only be about bytes that nobody needs any more.
   return { ...writableFile(path, descriptor), close: () => close(descriptor, () => {}) };
 }

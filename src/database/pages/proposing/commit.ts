@@ -139,7 +139,8 @@ export async function abort(replica: PageReplica, id: StateId): Promise<boolean>
     await propose(replica, { kind: "abort", id });
     return true;
   } catch (error) {
-    if (!isBusy(error)) replica.report("the pieces of an unfinished transaction cannot be discarded", error);
+    if (!isBusy(error) && !(error instanceof NoSpace))
+      replica.report("the pieces of an unfinished transaction cannot be discarded", error);
     return false;
   }
 }
