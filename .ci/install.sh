@@ -22,6 +22,10 @@ install_for() {
     need make make
     need python3 python3
   fi
+  if wants system; then
+    need curl curl
+    need openssl openssl
+  fi
   if wants playground; then need chromium chromium; fi
   # From 1.21 on, Go fetches the version that test/go/go.mod asks for.
   if wants 'etcd|programs|release'; then need go golang-go; fi
