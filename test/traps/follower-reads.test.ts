@@ -1,7 +1,9 @@
 // Traps of R8, by which a follower reads in one round trip. Each test is a trace of the whole core.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { ballotAbove } from "../../src/paxos/terms/ballot.js";
 import { majorityOf } from "../../src/paxos/terms/membership.js";
+import { Outbox } from "../../src/paxos/terms/outbox.js";
 import { Cluster } from "../core/cluster.js";
 import type { ClusterOptions } from "../core/world.js";
 
@@ -28,6 +30,19 @@ test("R8: of three voters, a follower's read takes one message each way", () => 
   const cluster = led();
   assert.ok(isAnsweredAtOnce(cluster, 2));
   assert.equal(cluster.flying.length, 1);
+});
+
+test("R8 promise: a follower that has promised a higher ballot confirms nothing", () => {
+  const cluster = led();
+  // With this promise, replica 3 can be elected while 2 still sends its requests to 1.
+  const ballot = ballotAbove(cluster.core(1).promised, 3);
+  cluster.core(2).state.acceptor.prepare(ballot);
+  const outbox = new Outbox(0);
+  cluster.core(2).step({ kind: "read", id: 1 }, cluster.now, outbox);
+  cluster.core(2).endTurn(cluster.now, outbox);
+  const { message } = outbox.sendNow.find(({ message }) => message.kind === "readIndex")!;
+  cluster.step(1, { kind: "message", from: 2, message });
+  assert.deepEqual(cluster.find(1, 2, "readIndexReply"), []);
 });
 
 test("R8 pair: two of five voters confirm nothing, and neither does a learner", () => {

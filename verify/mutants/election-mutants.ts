@@ -20,6 +20,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: " || promised > p.proposer.ballot",
     replace: "",
+    tests: FOLLOWER_READS,
   },
   {
     name: "R8 recovery",

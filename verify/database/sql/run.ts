@@ -45,11 +45,17 @@ export function run(stage: Stage): Promise<void> {
 /** One replica learns of the last commits only from a snapshot. */
 async function leaveBehind({ world, servers, reach }: Stage, client: Client): Promise<void> {
   const leader = world.leader || 1;
-  world.isolate((leader % world.ids.length) + 1);
+  const behind = (leader % world.ids.length) + 1;
+  world.isolate(behind);
   for (const letter of "xyz") {
     const sql = `REPLACE INTO bulk SELECT i, printf('%.*c', 5000, '${letter}') FROM ${numbers(8)}`;
     await client.batch(servers.get(leader)!.client, statementsIn(sql), true);
     await world.sleep(400);
+  }
+  // Otherwise they would have these entries in memory.
+  for (const id of world.ids.filter((each) => each !== behind)) {
+    world.kill(id);
+    world.start(id);
   }
   world.heal();
   await untilMended(world, reach);
