@@ -516,3 +516,15 @@ test("a migration of Prisma is one transaction, with foreign keys and quotes as 
     assert.deepEqual(await client.rows('SELECT * FROM "v"'), [[2n, "text"]]);
     await assert.rejects(client.rows('SELECT "typo" FROM v'), /no such column/);
   }));
+
+test("while a large transaction keeps the disk busy, even a quick read runs in a worker", () =>
+  onCluster(async (reader, { client }, cluster) => {
+    await client.execute("CREATE TABLE t (a)");
+    await reader.client.rows("SELECT 1");
+    assert.equal(reader.threads.count, 0);
+    const writing = client.execute(`INSERT INTO t SELECT zeroblob(1 << 20) FROM ${numbers(28)}`);
+    while (cluster.life(reader.id).pages.current.size < 1 << 20)
+      await Promise.all([Promise.race([writing, cluster.sleep(1)]), reader.client.rows("SELECT 1")]);
+    await writing;
+    assert.equal(reader.threads.count, 1);
+  }));

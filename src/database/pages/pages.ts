@@ -13,9 +13,13 @@ import type { SharedFile } from "./sharing/link.js";
 import type { TableChanges } from "./state/table-changes.js";
 import type { PageStore } from "./store.js";
 
+/** A transaction of so many blocks keeps the disk busy, and so does freeing its files, for about this long. */
+const HEAVY = { blocks: 4096, afterwardsMs: 10_000 };
+
 export class Pages implements BlockSource, ScratchDisk {
   readonly #replica: PageReplica;
   readonly chain: Chain;
+  #busyUntil = Number.NEGATIVE_INFINITY;
 
   constructor(replica: PageReplica) {
     this.#replica = replica;
@@ -45,6 +49,14 @@ export class Pages implements BlockSource, ScratchDisk {
   /** The version with which this replica has started, or has installed another's state. Only while it is readable. */
   get firstVersion(): number {
     return this.#store.state.table.memory.firstVersion;
+  }
+
+  /** Whether a block that the kernel has not cached may take so long that the main thread must not read it. */
+  isDiskBusy(): boolean {
+    const { clock, isReadable } = this.#replica;
+    if (isReadable && this.#store.state.blocksInJournals >= HEAVY.blocks)
+      this.#busyUntil = clock.now() + HEAVY.afterwardsMs;
+    return clock.now() < this.#busyUntil;
   }
 
   /** Like `current`, but its blocks can be read until `release`. */

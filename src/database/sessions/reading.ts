@@ -14,7 +14,7 @@ export interface Read {
 
 /** For a stream without temporary objects. */
 export async function readAnywhere(context: Context, read: Read): Promise<Done> {
-  const result = await context.inPlace.attempt(read.task, read.snapshot);
+  const result = context.pages.isDiskBusy() ? null : await context.inPlace.attempt(read.task, read.snapshot);
   if (result !== null) return { result, thread: null };
   return readOn(context, await context.threads.takeReader(read.client), read);
 }

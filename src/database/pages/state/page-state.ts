@@ -64,6 +64,11 @@ export class PageState {
     return this.#unsaved.bytes + (this.#staged?.unwrittenBytes ?? 0);
   }
 
+  /** How many blocks of large transactions are staged, or on their way into place. */
+  get blocksInJournals(): number {
+    return this.#unsaved.journals.reduce((sum, { blocks }) => sum + blocks, this.#staged?.blocks ?? 0);
+  }
+
   /** Returns false if the entry is skipped. If it throws, nothing has changed. */
   apply(entry: Entry): boolean {
     const { id, staged } = this.summary;
