@@ -19,3 +19,19 @@ test("heartbeats that begin at different times soon coincide, and none is late",
   assert.equal(moments.length, 120);
   assert.equal(new Set(moments).size, 10);
 });
+
+test("a timer that fires early, and is set again for the same beat, runs once each time", () => {
+  const fires: (() => void)[] = [];
+  const clock = new SharedClock(
+    { now: () => 0, wallNow: () => 0, at: (_at, task) => fires.push(task), cancel() {}, soon() {} },
+    50,
+  );
+  let runs = 0;
+  const task = () => {
+    runs += 1;
+    if (runs < 5) clock.at(1000, task);
+  };
+  clock.at(1000, task);
+  fires[0]!();
+  assert.deepEqual([runs, fires.length], [1, 2]);
+});

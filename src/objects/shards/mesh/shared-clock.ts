@@ -8,10 +8,10 @@ const TURN_MS = 10;
 const MAX_DELAY_MS = 10;
 
 class SharedTimer {
-  readonly beat: number;
+  readonly beat: Beat;
   readonly task: () => void;
 
-  constructor(beat: number, task: () => void) {
+  constructor(beat: Beat, task: () => void) {
     this.beat = beat;
     this.task = task;
   }
@@ -19,6 +19,7 @@ class SharedTimer {
 
 /** The timers that fire together, and the one real timer for them. */
 interface Beat {
+  readonly at: number;
   readonly timers: Set<SharedTimer>;
   readonly handle: unknown;
 }
@@ -62,7 +63,7 @@ export class SharedClock implements Clock {
     const mayWait = beat - at <= this.#delayMs && at - this.now() > this.#delayMs;
     if (!mayWait) return this.#clock.at(at, task);
     const shared = this.#beats.get(beat) ?? this.#addBeat(beat);
-    const timer = new SharedTimer(beat, task);
+    const timer = new SharedTimer(shared, task);
     shared.timers.add(timer);
     return timer;
   }
@@ -70,10 +71,11 @@ export class SharedClock implements Clock {
   #addBeat(at: number): Beat {
     const timers = new Set<SharedTimer>();
     const handle = this.#clock.at(at, () => {
-      for (const { task } of timers) task();
+      // A task that sets a timer for the same time must not add it to the set that is being run.
       this.#beats.delete(at);
+      for (const { task } of timers) task();
     });
-    const beat = { timers, handle };
+    const beat = { at, timers, handle };
     this.#beats.set(at, beat);
     return beat;
   }
@@ -83,10 +85,11 @@ export class SharedClock implements Clock {
       this.#clock.cancel(handle);
       return;
     }
-    const shared = this.#beats.get(handle.beat);
-    if (!shared?.timers.delete(handle) || shared.timers.size > 0) return;
-    this.#clock.cancel(shared.handle);
-    this.#beats.delete(handle.beat);
+    const { beat } = handle;
+    beat.timers.delete(handle);
+    if (beat.timers.size > 0 || this.#beats.get(beat.at) !== beat) return;
+    this.#clock.cancel(beat.handle);
+    this.#beats.delete(beat.at);
   }
 
   soon(task: () => void): void {
