@@ -234,7 +234,7 @@ const SQL_BUGS: readonly Mutant[] = [
   },
   {
     name: "pages lost link confirmed",
-    what: "rule 8: a link that is no longer expected counts as applied",
+    what: "rule 8: a lost link is treated as applied",
     file: "src/database/pages/proposing/chain.ts",
     find: "?.passed.has(links.at(-1).id) === true",
     replace: " !== null",

@@ -1,4 +1,4 @@
-// What one replica has seen of its statements, for its metrics and its log. Rule: no value of a statement is logged.
+// Records a replica's statements for its metrics and its log of slow statements. Rule: values are never logged.
 import { doublingBounds, Histogram } from "../../base/histogram.js";
 import type { Query } from "../../sqlite/database/hrana/backend.js";
 import { withoutLiterals } from "../engine/sql-text.js";

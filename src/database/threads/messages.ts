@@ -71,7 +71,7 @@ export interface Ran {
   readonly tables: string[] | null;
   /** The worker is done with the draft, and needs no `settle`: its connections do not depend on the outcome. */
   readonly isSettled: boolean;
-  /** The engine's memory has grown, and it never shrinks. */
+  /** The worker's memory has grown, and only replacing the worker frees it. */
   readonly isBloated: boolean;
 }
 

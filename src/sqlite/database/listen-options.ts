@@ -86,7 +86,7 @@ export function isToken(text: string): boolean {
   return text.length >= LEAST_TOKEN_LENGTH && /^[!-~]+$/.test(text);
 }
 
-/** Clients differ in how they add their path to one that the URL has. */
+/** The URL must have no path, because clients disagree on how to append theirs to it. */
 function originOf(text: string, hasTls: boolean): string {
   const schemes = hasTls ? ["https:"] : ["http:", "https:"];
   const url = URL.canParse(text) ? new URL(text) : null;

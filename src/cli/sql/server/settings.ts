@@ -41,7 +41,7 @@ export const SQL_SETTINGS: readonly Setting[] = [
   own(
     "initial-advertise-peer-urls",
     "url",
-    "URL at which the other replicas reach this one (default: the one that it listens on)",
+    "URL that other replicas use to reach this replica (default: its listen URL)",
   ),
   own(
     "listen-peer-urls",

@@ -21,7 +21,7 @@ export interface Rows {
 }
 
 export interface Ran {
-  /** Of the statements before the one that has failed. */
+  /** The results up to the first error. */
   readonly results: readonly Rows[];
   readonly error: ShellError | null;
 }

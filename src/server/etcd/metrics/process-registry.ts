@@ -1,4 +1,4 @@
-// A registry with the usual metrics of a process, for a server that has no etcd API.
+// A registry with only the standard process metrics, for the SQL server.
 import { collectDefaultMetrics, Registry } from "prom-client";
 
 export function processRegistry(): Registry {

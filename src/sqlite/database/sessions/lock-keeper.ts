@@ -50,7 +50,7 @@ export class LockKeeper {
   #ballot = 0;
   #graceUntil = 0;
   #holder: Asker | null = null;
-  /** The release of the last holder, if that has a handover, and nobody has held the lock since. */
+  /** The last release, if it carried a handover. It is cleared when the lock gets a new holder. */
   #release: Asker | null = null;
   /** By replica, in the order of their first requests. */
   readonly #waiting = new Map<number, Asker>();
