@@ -1,7 +1,8 @@
 // The baseline of the database: as little of Hrana as the benchmark needs, on one SQLite file that syncs each
 // commit. Transactions queue for its one connection.
-import type { DriverStatement } from "../../src/sqlite/driver.js";
+
 import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
+import type { DriverStatement } from "../../src/sqlite/shared/native/driver.js";
 
 interface Value {
   readonly type: string;

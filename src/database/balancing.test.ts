@@ -1,9 +1,9 @@
 // What a port tells its clients, whose next request may reach another replica.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { TestStream } from "../sqlite/database/client-for-tests.js";
-import { HranaService } from "../sqlite/database/hrana/service.js";
-import { checkListenOptions } from "../sqlite/database/listen-options.js";
+import { checkListenOptions } from "../sqlite/shared/api/listen-options.js";
+import { TestStream } from "../sqlite/shared/hrana/client-for-tests.js";
+import { HranaService } from "../sqlite/shared/hrana/service.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
 
 const OWN = "https://db-1:8080";

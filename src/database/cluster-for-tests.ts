@@ -1,8 +1,8 @@
 // The sessions of `openDatabase` on replicas in virtual time.
 import { PageCluster, type PageLife } from "../../test/support/page-cluster.js";
 import { Random } from "../base/random.js";
-import { TestClient } from "../sqlite/database/client-for-tests.js";
-import { HranaService } from "../sqlite/database/hrana/service.js";
+import { TestClient } from "../sqlite/shared/hrana/client-for-tests.js";
+import { HranaService } from "../sqlite/shared/hrana/service.js";
 import { PAGE_SIZES } from "./pages/sizes.js";
 import type { SessionTimeouts } from "./sessions/context.js";
 import { Sessions } from "./sessions/sessions.js";

@@ -1,7 +1,7 @@
 // Turns a backup into an ordinary SQLite file.
 import { withBackup } from "../library/node/embedded-storage.js";
-import { extractDatabase as extractOtherForm } from "../sqlite/extract-database.js";
-import { writeNewFile } from "../sqlite/new-file.js";
+import { extractDatabase as extractOtherForm } from "../sqlite/shared/extract-database.js";
+import { writeNewFile } from "../sqlite/shared/files/new-file.js";
 import { ChunkReader } from "./pages/files/chunk-reader.js";
 import { plainFileIn, SNAPSHOT_MARK } from "./pages/state/snapshot-format.js";
 

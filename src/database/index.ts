@@ -1,7 +1,7 @@
 // `synod/database`: SQLite as it is, replicated by its pages, for any ORM.
 
-export type { DatabaseFetch } from "../sqlite/database/hrana/fetch-type.js";
-export type { DatabaseListener, ListenOptions } from "../sqlite/database/listen-options.js";
+export type { DatabaseListener, ListenOptions } from "../sqlite/shared/api/listen-options.js";
+export type { DatabaseFetch } from "../sqlite/shared/hrana/fetch-type.js";
 export { extractDatabase } from "./extract-database.js";
 export {
   type DatabaseOptions,

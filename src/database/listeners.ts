@@ -1,9 +1,9 @@
 // The ports of one database. A module that is loaded twice also calls `listen` twice, and gets the same listener.
 import { isDeepStrictEqual } from "node:util";
 import { hostPortText } from "../base/host-port.js";
-import type { Backend } from "../sqlite/database/hrana/backend.js";
-import type { CheckedListenOptions, DatabaseListener } from "../sqlite/database/listen-options.js";
-import { listen } from "../sqlite/database/listener.js";
+import type { CheckedListenOptions, DatabaseListener } from "../sqlite/shared/api/listen-options.js";
+import { listen } from "../sqlite/shared/api/listener.js";
+import type { Backend } from "../sqlite/shared/hrana/backend.js";
 
 export class Listeners {
   readonly #backend: Backend;

@@ -15,10 +15,14 @@ import {
 import { shown } from "../library/node/option-values.js";
 import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
 import type { ReplicaEvents } from "../library/replica/status.js";
-import { facadeOf } from "../sqlite/database/facade.js";
-import { fetchOf } from "../sqlite/database/hrana/fetch.js";
-import type { DatabaseFetch } from "../sqlite/database/hrana/fetch-type.js";
-import { type DatabaseListener, type ListenOptions, wholeNumber } from "../sqlite/database/listen-options.js";
+import { facadeOf } from "../sqlite/shared/api/facade.js";
+import {
+  type DatabaseListener,
+  type ListenOptions,
+  wholeNumber,
+} from "../sqlite/shared/api/listen-options.js";
+import { fetchOf } from "../sqlite/shared/hrana/fetch.js";
+import type { DatabaseFetch } from "../sqlite/shared/hrana/fetch-type.js";
 import { IN_MEMORY, replicaInMemory } from "./in-memory.js";
 import { Listeners } from "./listeners.js";
 import { isLone, LONE_OPTIONS, platformCheckingMembers, refuseMember } from "./lone-replica.js";

@@ -9,7 +9,6 @@ import { ROOT } from "../../test/support/checkout.js";
 import { freePort } from "../../test/support/free-port.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { extractBackup } from "../cli/snapshot/extract-backup.js";
-import { TestClient } from "../sqlite/database/client-for-tests.js";
 import { createDatabase } from "../sqlite/index.js";
 import {
   anySql,
@@ -21,6 +20,7 @@ import {
   prismaFolder,
   raiseVersion,
 } from "../sqlite/machines-for-tests.js";
+import { TestClient } from "../sqlite/shared/hrana/client-for-tests.js";
 import { extractDatabase, openDatabase, type ReplicatedDatabase } from "./index.js";
 import type { PageMachine } from "./pages/machine.js";
 import { nodePageMachine } from "./pages/node-machine.js";

@@ -1,7 +1,7 @@
 // The command or query that is running. Statements look it up here, so one that is kept belongs to no replica.
 import { MachineMismatch } from "../library/machine/machine.js";
 import type { CommandContext } from "../library/machine/named-functions.js";
-import type { SqlDatabase } from "../sqlite/sql-database.js";
+import type { SqlDatabase } from "../sqlite/named-commands/sql-database.js";
 import type { Tables } from "./tables.js";
 
 export interface Call {

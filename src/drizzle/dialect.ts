@@ -22,7 +22,7 @@ import {
   sqliteTable,
 } from "drizzle-orm/sqlite-core";
 import { SINCE } from "../base/protocol-versions.js";
-import { rulesIn } from "../sqlite/sql-database.js";
+import { rulesIn } from "../sqlite/named-commands/sql-database.js";
 import { type Call, runningCall, stopReplica } from "./call.js";
 import type { ColumnNames } from "./column-names.js";
 import { callWith, checkFunctions } from "./default-functions.js";

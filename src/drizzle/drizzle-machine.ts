@@ -12,8 +12,12 @@ import type {
   QueryFunctions,
 } from "../library/machine/named-functions.js";
 import { checkSynchronous } from "../library/machine/synchronous.js";
-import type { SqlDatabase } from "../sqlite/sql-database.js";
-import { type SqliteMachine, type SqliteMachineOptions, sqliteMachine } from "../sqlite/sqlite-machine.js";
+import type { SqlDatabase } from "../sqlite/named-commands/sql-database.js";
+import {
+  type SqliteMachine,
+  type SqliteMachineOptions,
+  sqliteMachine,
+} from "../sqlite/named-commands/sqlite-machine.js";
 import { type Call, during } from "./call.js";
 import { columnNames } from "./column-names.js";
 import { checkFunctions } from "./default-functions.js";

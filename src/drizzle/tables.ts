@@ -1,6 +1,6 @@
 // The tables as SQLite has them, and the check at the start that Drizzle's schema describes the same.
 import { type Column, is, SQL, type Table } from "drizzle-orm";
-import type { SqlDatabase, SqlValue } from "../sqlite/sql-database.js";
+import type { SqlDatabase, SqlValue } from "../sqlite/named-commands/sql-database.js";
 import type { ColumnNames } from "./column-names.js";
 import { expressionOf, isInserted, isMiswritten } from "./defaults.js";
 import { getTableColumns, storedNameOf } from "./internals.js";

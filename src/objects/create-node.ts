@@ -10,7 +10,7 @@ import {
 import { libraryWording } from "../library/faults/wording.js";
 import { NODE_PLATFORM } from "../library/node/platform.js";
 import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
-import { builtInDriver } from "../sqlite/driver.js";
+import { builtInDriver } from "../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "./machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "./machine/object-machine.js";
 import { addBacklogMetrics } from "./node/metrics.js";

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { buffer } from "node:stream/consumers";
 import { test } from "node:test";
 import { until } from "../../test/support/until.js";
-import { Connection } from "../sqlite/connection.js";
 import { driver } from "../sqlite/machines-for-tests.js";
+import { Connection } from "../sqlite/shared/native/connection.js";
 import { jsonObject } from "./index.js";
 import { all, cart, clusterOf } from "./objects-for-tests.js";
 

@@ -1,11 +1,6 @@
 // `synod/sqlite`: a replicated SQLite database, for any ORM or with named commands.
 
-export { createDatabase, type DatabaseOptions } from "./database/create-database.js";
-export type { DatabaseFetch } from "./database/hrana/fetch-type.js";
-export type { DatabaseListener, ListenOptions } from "./database/listen-options.js";
-export type { ReplicatedDatabase } from "./database/replicated-database.js";
-export type { SqliteDriver } from "./driver.js";
-export { type ExtractOptions, extractDatabase } from "./extract-database.js";
+export { createDatabase, type DatabaseOptions } from "./create-database/create-database.js";
 export type {
   RunResult,
   SqlDatabase,
@@ -13,5 +8,14 @@ export type {
   SqlRow,
   SqlStatement,
   SqlValue,
-} from "./sql-database.js";
-export { type SqliteMachine, type SqliteMachineOptions, sqliteMachine } from "./sqlite-machine.js";
+} from "./named-commands/sql-database.js";
+export {
+  type SqliteMachine,
+  type SqliteMachineOptions,
+  sqliteMachine,
+} from "./named-commands/sqlite-machine.js";
+export type { DatabaseListener, ListenOptions } from "./shared/api/listen-options.js";
+export type { ReplicatedDatabase } from "./shared/api/replicated-database.js";
+export { type ExtractOptions, extractDatabase } from "./shared/extract-database.js";
+export type { DatabaseFetch } from "./shared/hrana/fetch-type.js";
+export type { SqliteDriver } from "./shared/native/driver.js";

@@ -4,9 +4,9 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import type { StateMachine } from "../library/machine/machine.js";
-import { builtInDriver, type DriverConnection, type SqliteDriver } from "./driver.js";
-import type { SqlDatabase, SqlValue } from "./sql-database.js";
-import { sqliteMachine } from "./sqlite-machine.js";
+import type { SqlDatabase, SqlValue } from "./named-commands/sql-database.js";
+import { sqliteMachine } from "./named-commands/sqlite-machine.js";
+import { builtInDriver, type DriverConnection, type SqliteDriver } from "./shared/native/driver.js";
 
 const other = process.env.TEST_SQLITE_DRIVER;
 export const driver =

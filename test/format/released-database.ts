@@ -1,6 +1,7 @@
 // The replica of `createDatabase` with which `record.ts` creates data, and the tests open it.
-import { TestClient } from "../../src/sqlite/database/client-for-tests.js";
+
 import { createDatabase } from "../../src/sqlite/index.js";
+import { TestClient } from "../../src/sqlite/shared/hrana/client-for-tests.js";
 import { freePort } from "../support/free-port.js";
 
 const CONTENT = [

@@ -24,12 +24,12 @@ const inSource = (text: string): string[] => words(text).map((name) => `src/${na
 
 export const LAYOUT: Layout = {
   imports: {
-    "src/cli": inSource("server objects database sqlite client library playground transport base"),
+    "src/cli": inSource("server objects database sqlite/shared client library playground transport base"),
     "src/server": inSource("library transport paxos base"),
     "src/testing": inSource("objects library playground paxos base"),
-    "src/objects": inSource("sqlite library paxos base"),
-    "src/drizzle": inSource("sqlite library base"),
-    "src/database": inSource("sqlite library base"),
+    "src/objects": inSource("sqlite/shared library paxos base"),
+    "src/drizzle": inSource("sqlite/named-commands library base"),
+    "src/database": inSource("sqlite/shared library base"),
     "src/sqlite": inSource("library base"),
     "src/client": inSource("transport base"),
     "src/index.ts": inSource("library transport/tls base"),
@@ -38,6 +38,7 @@ export const LAYOUT: Layout = {
     "src/transport": inSource("base"),
     "src/paxos": inSource("base"),
     "src/base": [],
+    "src/sqlite/named-commands": inSource("sqlite/shared library base"),
     "src/server/kv": inSource("library/machine transport/proto base"),
     "src/library/machine": inSource("base"),
     "src/library/wal": inSource("library/wire library/faults paxos base"),
@@ -59,7 +60,9 @@ export const LAYOUT: Layout = {
     "src/database/pages": words(
       "pages.ts proposing machine.ts store.ts plain-files.ts sharing state saved changes files sizes.ts blocks.ts",
     ),
-    "src/sqlite/database": words("hrana sessions machine statements"),
+    "src/sqlite": words("named-commands create-database shared"),
+    "src/sqlite/create-database": words("sessions machine statements"),
+    "src/sqlite/shared": words("api hrana writers state migrations queries files native text"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),
     "src/library/node": words("backup s3 directory network node-clock.ts random-hex.ts"),

@@ -88,7 +88,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
     inFile("test/format/released.system")("a backup of * keeps its keys, its users"),
   ],
   "Its checksums": [backup("any changed byte"), backup("a change is not detected")],
-  "Whoever has the token": [inFile("src/sqlite/database/create-database")("the port needs the token")],
+  "Whoever has the token": [inFile("src/sqlite/create-database/create-database")("the port needs the token")],
   "It reaches no file": [inFile("test/system/sqlite-endless")("a statement that never ends")],
   "The keys that vouch": [logins("JWT: only the configured method and key"), CERTIFICATE],
   "A member that starts": [catchUp("a member that has missed"), catchUp("a member that joins")],

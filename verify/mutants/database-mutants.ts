@@ -1,8 +1,9 @@
 // Bugs in `createDatabase`: in trials, reruns, entries, and what a session is told.
 import type { Mutant } from "./mutant.js";
 
-const STATE = "src/sqlite/database/machine/database-state.ts";
-const SESSIONS = "src/sqlite/database/sessions";
+const STATE = "src/sqlite/create-database/machine/database-state.ts";
+const SESSIONS = "src/sqlite/create-database/sessions";
+const WRITERS = "src/sqlite/shared/writers";
 
 const BUGS: readonly Mutant[] = [
   {
@@ -65,7 +66,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "database stale turn",
     what: "a writer begins without catching up, as long as its replica believes that it has the lock",
-    file: `${SESSIONS}/write-gate.ts`,
+    file: `${WRITERS}/write-gate.ts`,
     find: "if (mark > this.#freshMark)",
     replace: "if (false)",
   },
@@ -100,28 +101,28 @@ const BUGS: readonly Mutant[] = [
   {
     name: "database turn not fenced",
     what: "a migrator writes although another replica has written since it looked",
-    file: `${SESSIONS}/write-gate.ts`,
+    file: `${WRITERS}/write-gate.ts`,
     find: "entry.base !== exclusion.expected",
     replace: "false",
   },
   {
     name: "database no grace",
     what: "a new leader grants the lock before its holder can claim it",
-    file: `${SESSIONS}/lock-keeper.ts`,
+    file: `${WRITERS}/lock-keeper.ts`,
     find: "clock.now() + GRACE_MS",
     replace: "0",
   },
   {
     name: "database begin dropped",
     what: "a call may begin what its closing stream then drops",
-    file: "src/sqlite/database/hrana/stream.ts",
+    file: "src/sqlite/shared/hrana/stream.ts",
     find: "this.#refuseUnfinished(results);",
     replace: ";",
   },
   {
     name: "database lost transaction resumed",
     what: "a stream that has lost its transaction goes on in autocommit",
-    file: "src/sqlite/database/hrana/service.ts",
+    file: "src/sqlite/shared/hrana/service.ts",
     find: ": stateIn(baton)",
     replace: ": stateIn(baton) ?? undefined",
   },
@@ -135,7 +136,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "database reservation ignored",
     what: "the lock goes to others while a migration blocks its holder",
-    file: `${SESSIONS}/lock-keeper.ts`,
+    file: `${WRITERS}/lock-keeper.ts`,
     find: "owner === 0 ?",
     replace: "true ?",
   },

@@ -193,7 +193,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages gone client stays",
     what: "the stream of a client that has gone keeps its transaction",
-    file: "src/sqlite/database/hrana/service.ts",
+    file: "src/sqlite/shared/hrana/service.ts",
     find: "this.#isClosed || gone?.aborted",
     replace: "this.#isClosed",
   },

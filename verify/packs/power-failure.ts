@@ -1,6 +1,6 @@
 // What a power failure during a commit may leave of a database in WAL mode.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { PAGE_BYTES } from "../../src/sqlite/connection.js";
+import { PAGE_BYTES } from "../../src/sqlite/shared/native/connection.js";
 import type { Dice } from "../server/world/dice.js";
 
 export interface Image {

@@ -1,6 +1,6 @@
 // SQLite alone, used as its manual says: each command is a transaction of its own.
 import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
-import { ReplacedParent } from "../../src/sqlite/replaced-parents.js";
+import { ReplacedParent } from "../../src/sqlite/shared/state/replaced-parents.js";
 import { type Executor, runSteps, type Statement, type Step } from "./steps.js";
 
 export class Alone implements Executor {

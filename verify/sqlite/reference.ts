@@ -3,8 +3,8 @@
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { DriverConnection } from "../../src/sqlite/driver.js";
 import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
+import type { DriverConnection } from "../../src/sqlite/shared/native/driver.js";
 import type { Migration } from "./releases.js";
 import { textOf } from "./steps.js";
 

@@ -10,7 +10,7 @@ import { OBJECTS_NAME } from "../../objects/machine/saved-objects.js";
 import { copyFoldersOf, formOf, readSavedState } from "../../objects/offline/copies.js";
 import { inspectDirectory } from "../../server/inspect/inspect-directory.js";
 import { type Finding, Inspection } from "../../server/inspect/inspection.js";
-import { builtInDriverIfAny, type SqliteDriver } from "../../sqlite/driver.js";
+import { builtInDriverIfAny, type SqliteDriver } from "../../sqlite/shared/native/driver.js";
 import { CommandFailed } from "../failures.js";
 
 export interface InspectedCopy {

@@ -1,8 +1,8 @@
 // A bare connection of SQLite, with none of the rules for clients. Its methods throw `SqlError`.
 import { isNoSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
-import type { StoredValue } from "../../sqlite/connection.js";
-import { busy, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { StoredValue } from "../../sqlite/shared/native/connection.js";
+import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { Unreadable } from "../pages/blocks.js";
 import { Code, sqliteError } from "./codes.js";
 import { COUNTERS, type Engine, type Hooks } from "./engine.js";

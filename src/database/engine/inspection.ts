@@ -2,10 +2,10 @@
 // "it". Rule: what is written depends only on the file, because each replica imports it by itself.
 
 import { decodeProgress } from "../../library/machine/progress.js";
-import { quoted } from "../../sqlite/connection.js";
-import { orError, SqlError } from "../../sqlite/database/statements/sql-error.js";
-import { HELD_TABLES } from "../../sqlite/held-table.js";
-import { notingOf, toolTableOf } from "../../sqlite/tool-tables.js";
+import { HELD_TABLES } from "../../sqlite/shared/files/held-table.js";
+import { notingOf, toolTableOf } from "../../sqlite/shared/migrations/tool-tables.js";
+import { quoted } from "../../sqlite/shared/native/connection.js";
+import { orError, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { ScratchDisk } from "../pages/files/disk.js";
 import { type ByteFile, ScratchFile } from "../pages/files/scratch-file.js";
 import { PAGE_SIZES } from "../pages/sizes.js";

@@ -1,7 +1,7 @@
 // A compiled statement, and the conversion of its values between SQLite and JavaScript.
-import type { StoredValue } from "../../sqlite/connection.js";
-import { answerTooBig, type Column } from "../../sqlite/database/machine/results.js";
-import type { Parameters } from "../../sqlite/database/statements/parameters.js";
+import type { StoredValue } from "../../sqlite/shared/native/connection.js";
+import type { Parameters } from "../../sqlite/shared/queries/arguments.js";
+import { answerTooBig, type Column } from "../../sqlite/shared/queries/results.js";
 import { Code, outOfMemory } from "./codes.js";
 import type { Engine } from "./engine.js";
 import type { Instance } from "./instance.js";

@@ -1,6 +1,6 @@
 // The page machine as it is shipped: in a data directory, with the usual sizes.
 
-import { refuseLoggedSql } from "../../sqlite/other-form.js";
+import { refuseLoggedSql } from "../../sqlite/shared/files/other-form.js";
 import { openNodeDisk } from "./files/node-disk.js";
 import { PageMachine } from "./machine.js";
 import type { Inspector } from "./plain-files.js";

@@ -1,7 +1,7 @@
 // One attempt to make the next state, in a writer's turn: it pins the present state, runs tasks in a worker on a draft
 // on top of that and of the commits in flight, and proposes the changes.
 import { assert } from "../../base/assert.js";
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
 import { type Link, stateAfter } from "../pages/changes/links.js";
 import type { Outcome, Proposal } from "../pages/proposing/commit.js";

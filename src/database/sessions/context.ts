@@ -1,9 +1,9 @@
 // What all sessions of a replica share.
 import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
-import type { Timeouts } from "../../sqlite/database/sessions/sessions.js";
-import type { SomeReplica } from "../../sqlite/database/sessions/some-replica.js";
-import { type GateAccess, WriteGate } from "../../sqlite/database/sessions/write-gate.js";
-import { refused } from "../../sqlite/database/statements/sql-error.js";
+import { refused } from "../../sqlite/shared/queries/sql-error.js";
+import type { SomeReplica } from "../../sqlite/shared/writers/some-replica.js";
+import { type GateAccess, WriteGate } from "../../sqlite/shared/writers/write-gate.js";
+import type { Timeouts } from "../../sqlite/shared/writers/writer-queue.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
 import type { Pages } from "../pages/pages.js";
 import type { Chain } from "../pages/proposing/chain.js";

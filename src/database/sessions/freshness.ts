@@ -1,7 +1,7 @@
 // For the option `maxAgeMs`: whether this replica's state is known to be so fresh that it may be read without asking.
 import { pause, waitUntil } from "../../library/api/waiting.js";
 import { isBusy } from "../../library/replica/calls/errors.js";
-import type { SomeReplica } from "../../sqlite/database/sessions/some-replica.js";
+import type { SomeReplica } from "../../sqlite/shared/writers/some-replica.js";
 import type { Pages } from "../pages/pages.js";
 
 /** However short the age is, an idle replica asks no more often. */

@@ -1,7 +1,7 @@
 // A bug in the engine would make a damaged page with a valid checksum, and all replicas would take it. Only SQLite can
 // find that, so the leader asks it from time to time.
 import { repeat } from "../../base/wait.js";
-import { sqlErrorOf } from "../../sqlite/database/sessions/sessions.js";
+import { sqlErrorOf } from "../../sqlite/shared/queries/replica-errors.js";
 import { NEW_STREAM } from "../engine/stream-values.js";
 import { errorOf, type Task } from "../threads/messages.js";
 import { plainQuery } from "../threads/runner.js";

@@ -1,10 +1,11 @@
 // A connection that a pool keeps for good. ORMs count how deep their transactions are, and lose count if a statement
 // fails that never does on a file. Rule: a fault is reported by a query or by COMMIT, never by a deferred BEGIN, a
 // savepoint or ROLLBACK; and after COMMIT or ROLLBACK, with whatever result, no transaction is open.
-import type { Query } from "../../sqlite/database/hrana/backend.js";
-import { MOST_ANSWER_BYTES } from "../../sqlite/database/listen-options.js";
-import { NO_RESULT, type Outcome } from "../../sqlite/database/machine/results.js";
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+
+import { MOST_ANSWER_BYTES } from "../../sqlite/shared/api/listen-options.js";
+import type { Query } from "../../sqlite/shared/hrana/backend.js";
+import { NO_RESULT, type Outcome } from "../../sqlite/shared/queries/results.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { firstTokens, headOf, statementsOf, unquoted } from "../engine/sql-text.js";
 import { plainQuery } from "../threads/runner.js";
 import { runScript } from "./script.js";

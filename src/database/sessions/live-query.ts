@@ -2,8 +2,8 @@
 // Rule: a needless run is allowed, and a missing one is not. So the version is noted before the function begins.
 import { type CancelSignal, interruptible } from "../../base/cancel.js";
 import { pause, waitUntil } from "../../library/api/waiting.js";
-import { sqlErrorOf } from "../../sqlite/database/sessions/sessions.js";
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { sqlErrorOf } from "../../sqlite/shared/queries/replica-errors.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { NEW_STREAM } from "../engine/stream-values.js";
 import { errorOf, type Task } from "../threads/messages.js";
 import { plainQuery } from "../threads/runner.js";

@@ -1,10 +1,10 @@
 // A stream of Hrana with a session of its own. Most clients close their stream after each call, where a local file
 // would keep its connection. Rule: a call that only sets something up for the next one is refused.
-import type { Query, StreamSession, WholeTransaction } from "../../sqlite/database/hrana/backend.js";
-import { transactionWouldEnd } from "../../sqlite/database/hrana/carry-over.js";
-import type { Description } from "../../sqlite/database/hrana/responses.js";
-import type { Outcome } from "../../sqlite/database/machine/results.js";
-import { refused, type SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { Query, StreamSession, WholeTransaction } from "../../sqlite/shared/hrana/backend.js";
+import type { Description } from "../../sqlite/shared/hrana/responses.js";
+import { transactionWouldEnd } from "../../sqlite/shared/hrana/unfinished.js";
+import type { Outcome } from "../../sqlite/shared/queries/results.js";
+import { refused, type SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { firstTokens, meansOn, unquoted } from "../engine/sql-text.js";
 import { encodeValues } from "../engine/stream-values.js";
 import { runScript } from "./script.js";

@@ -1,10 +1,9 @@
 // How `openDatabase` runs a migration of Prisma: as one transaction, in which each statement acts as it does there.
-import type { Query } from "../../sqlite/database/hrana/backend.js";
-import type { Result } from "../../sqlite/database/machine/results.js";
-import { type Migrator, MOST_BYTES, notesOf } from "../../sqlite/database/prisma-migrations.js";
-import { withoutIdlePragmas } from "../../sqlite/database/prisma-script.js";
-import { orThrow, refused } from "../../sqlite/database/statements/sql-error.js";
-import { migrationOf } from "../../sqlite/migration.js";
+import type { Query } from "../../sqlite/shared/hrana/backend.js";
+import { migrationOf, withoutIdlePragmas } from "../../sqlite/shared/migrations/migration.js";
+import { type Migrator, MOST_BYTES, notesOf } from "../../sqlite/shared/migrations/prisma-migrations.js";
+import type { Result } from "../../sqlite/shared/queries/results.js";
+import { orThrow, refused } from "../../sqlite/shared/queries/sql-error.js";
 import { statementsOf } from "../engine/sql-text.js";
 import { plainQuery } from "../threads/runner.js";
 import type { Sessions } from "./sessions.js";

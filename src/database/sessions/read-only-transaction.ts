@@ -1,6 +1,6 @@
 // A read-only transaction is a pinned snapshot, and has no connection. So each of its statements can run in any thread,
 // and its savepoints are only names.
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { firstTokens, unquoted } from "../engine/sql-text.js";
 import type { Snapshot } from "../pages/blocks.js";
 import { CONTROL_TOKENS, type StatementKind } from "./statement-kind.js";

@@ -1,5 +1,5 @@
 // Runs a task without the write lock, on a snapshot that the caller has pinned.
-import type { Client } from "../../sqlite/database/sessions/call.js";
+import type { Client } from "../../sqlite/shared/writers/writer-queue.js";
 import type { Snapshot } from "../pages/blocks.js";
 import type { Task } from "../threads/messages.js";
 import type { Thread } from "../threads/thread.js";

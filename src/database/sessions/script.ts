@@ -1,7 +1,7 @@
 // Runs a script in parts, so that a large dump is never held as a list of statements.
-import type { Query } from "../../sqlite/database/hrana/backend.js";
-import type { Outcome } from "../../sqlite/database/machine/results.js";
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { Query } from "../../sqlite/shared/hrana/backend.js";
+import type { Outcome } from "../../sqlite/shared/queries/results.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { statementsOf } from "../engine/sql-text.js";
 import { plainQuery } from "../threads/runner.js";
 import type { Session } from "./session.js";

@@ -3,11 +3,11 @@
 // stream with temporary objects, to the one worker that has its connection.
 // Rule: once a transaction or temporary objects are lost behind the client's back, its statements fail.
 import { assert } from "../../base/assert.js";
-import type { Query } from "../../sqlite/database/hrana/backend.js";
-import type { Description } from "../../sqlite/database/hrana/responses.js";
-import { NO_RESULT, type Outcome } from "../../sqlite/database/machine/results.js";
-import { sqlErrorOf } from "../../sqlite/database/sessions/sessions.js";
-import { busy, clientHasGone, idleForTooLong, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { Query } from "../../sqlite/shared/hrana/backend.js";
+import type { Description } from "../../sqlite/shared/hrana/responses.js";
+import { sqlErrorOf } from "../../sqlite/shared/queries/replica-errors.js";
+import { NO_RESULT, type Outcome } from "../../sqlite/shared/queries/results.js";
+import { busy, clientHasGone, idleForTooLong, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { Mode } from "../engine/connection.js";
 import { withoutLiterals } from "../engine/sql-text.js";
 import type { StreamValues } from "../engine/stream-values.js";

@@ -1,10 +1,11 @@
 // Puts together all that runs SQL on one replica. It takes time and chance only from the replica and the threads'
 // platform, so simulators run it as it is.
-import type { Backend } from "../../sqlite/database/hrana/backend.js";
-import { MOST_ANSWER_BYTES } from "../../sqlite/database/listen-options.js";
-import { LockKeeper } from "../../sqlite/database/sessions/lock-keeper.js";
-import type { SomeReplica } from "../../sqlite/database/sessions/some-replica.js";
-import { refused } from "../../sqlite/database/statements/sql-error.js";
+
+import { MOST_ANSWER_BYTES } from "../../sqlite/shared/api/listen-options.js";
+import type { Backend } from "../../sqlite/shared/hrana/backend.js";
+import { refused } from "../../sqlite/shared/queries/sql-error.js";
+import { LockKeeper } from "../../sqlite/shared/writers/lock-keeper.js";
+import type { SomeReplica } from "../../sqlite/shared/writers/some-replica.js";
 import { decodeValues, NEW_STREAM, type StreamValues } from "../engine/stream-values.js";
 import type { Pages } from "../pages/pages.js";
 import type { ThreadPlatform } from "../threads/port.js";

@@ -1,16 +1,16 @@
 // The one connection of exclusive work. All its streams share a session, and their requests run one at a time.
 
 import type { Clock } from "../../base/clock.js";
-import type { Backend, Query, WholeTransaction } from "../../sqlite/database/hrana/backend.js";
-import { errorIn } from "../../sqlite/database/hrana/responses.js";
+import type { Backend, Query, WholeTransaction } from "../../sqlite/shared/hrana/backend.js";
+import { errorIn } from "../../sqlite/shared/hrana/responses.js";
 import {
   HranaService,
   type HttpAnswer,
   refusal,
   type ServiceLimits,
-} from "../../sqlite/database/hrana/service.js";
-import type { Outcome } from "../../sqlite/database/machine/results.js";
-import { refused } from "../../sqlite/database/statements/sql-error.js";
+} from "../../sqlite/shared/hrana/service.js";
+import type { Outcome } from "../../sqlite/shared/queries/results.js";
+import { refused } from "../../sqlite/shared/queries/sql-error.js";
 import { plainQuery } from "../threads/runner.js";
 import { LONG_SILENCE_MS, OwnStream } from "./own-stream.js";
 import type { Session } from "./session.js";

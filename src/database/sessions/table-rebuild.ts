@@ -1,7 +1,7 @@
 // Sequelize changes a column without a transaction: it creates a table, copies all rows, and drops the original. What
 // others write in between would be lost. So the connection keeps its turn from the copy on, while such steps follow.
 // Rule: if the original may have changed all the same, it is not dropped.
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { firstTokens, headOf, unquoted } from "../engine/sql-text.js";
 import type { StateId } from "../pages/blocks.js";
 import { isControl, kindOf } from "./statement-kind.js";

@@ -2,8 +2,8 @@
 // consist of values alone, so they can run again if that entry is certain to have no effect.
 // Rule: no client learns of a result until its entry has been applied, or its base is known to be the latest state.
 import { OutcomeUnknown } from "../../library/replica/calls/errors.js";
-import { type WaitingBatch, WriterQueue } from "../../sqlite/database/sessions/writer-queue.js";
-import { busy, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import { type WaitingBatch, WriterQueue } from "../../sqlite/shared/writers/writer-queue.js";
 import { sizeOf, type Task, type TaskResult } from "../threads/messages.js";
 import { MOST_TASKS } from "../threads/signals.js";
 import { FatalTask, type Thread } from "../threads/thread.js";

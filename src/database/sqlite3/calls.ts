@@ -1,6 +1,6 @@
 // The calls of one `Database` and its statements. They run one at a time, and each ends with its callback.
 import type { EventEmitter } from "node:events";
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { LastingConnection } from "../sessions/lasting-connection.js";
 import { sqlite3ErrorOf } from "./values.js";
 

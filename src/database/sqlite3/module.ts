@@ -1,6 +1,6 @@
 // `database.sqlite3`: the package `sqlite3`, in which each `Database` is a lasting connection to one replica.
 import { EventEmitter } from "node:events";
-import { orThrow, refused } from "../../sqlite/database/statements/sql-error.js";
+import { orThrow, refused } from "../../sqlite/shared/queries/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
 import type { Sessions } from "../sessions/sessions.js";
 import type { Sqlite3Database, Sqlite3Module } from "./api.js";

@@ -1,7 +1,7 @@
 // The class `Statement` of the package `sqlite3`. It keeps only SQL and arguments, since the engine has a cache.
 import { EventEmitter } from "node:events";
-import { NO_ARGUMENTS } from "../../sqlite/database/statements/parameters.js";
-import { orThrow, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { NO_ARGUMENTS } from "../../sqlite/shared/queries/arguments.js";
+import { orThrow, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
 import { statementsOf } from "../engine/sql-text.js";
 import type { Sqlite3Database, Sqlite3Statement } from "./api.js";

@@ -1,9 +1,9 @@
 // Converts arguments, rows and errors as the package `sqlite3` does.
 import { types } from "node:util";
-import type { StoredValue } from "../../sqlite/connection.js";
-import type { Result } from "../../sqlite/database/machine/results.js";
-import { type Arguments, NO_ARGUMENTS } from "../../sqlite/database/statements/parameters.js";
-import type { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { StoredValue } from "../../sqlite/shared/native/connection.js";
+import { type Arguments, NO_ARGUMENTS } from "../../sqlite/shared/queries/arguments.js";
+import type { Result } from "../../sqlite/shared/queries/results.js";
+import type { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { Sqlite3Error } from "./api.js";
 
 export type Row = Record<string, unknown>;

@@ -2,7 +2,7 @@
 // commit of the draft sees no other state unless that was applied, or has changed only rows. Its schema could pass for
 // that of the other state.
 import { assert } from "../../base/assert.js";
-import { orError } from "../../sqlite/database/statements/sql-error.js";
+import { orError } from "../../sqlite/shared/queries/sql-error.js";
 import { Connection } from "../engine/connection.js";
 import type { Engine } from "../engine/engine.js";
 import { Draft, type View } from "../engine/views.js";

@@ -1,8 +1,8 @@
 // What the main thread and a worker say to each other. All of it is plain data.
-import type { Query } from "../../sqlite/database/hrana/backend.js";
-import type { Description } from "../../sqlite/database/hrana/responses.js";
-import { bytesOf, type Result } from "../../sqlite/database/machine/results.js";
-import { SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { Query } from "../../sqlite/shared/hrana/backend.js";
+import type { Description } from "../../sqlite/shared/hrana/responses.js";
+import { bytesOf, type Result } from "../../sqlite/shared/queries/results.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { extendedNameOf } from "../engine/codes.js";
 import type { Mode } from "../engine/connection.js";
 import type { StreamValues } from "../engine/stream-values.js";

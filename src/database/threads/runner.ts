@@ -1,9 +1,9 @@
 // All that a thread does with SQL, as one synchronous function from message to reply. The same code runs in workers, on
 // the main thread for quick reads, and in simulators. Rule: a runner that has thrown is discarded.
 import { assert } from "../../base/assert.js";
-import type { Query } from "../../sqlite/database/hrana/backend.js";
-import { NO_ARGUMENTS } from "../../sqlite/database/statements/parameters.js";
-import { orError, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import type { Query } from "../../sqlite/shared/hrana/backend.js";
+import { NO_ARGUMENTS } from "../../sqlite/shared/queries/arguments.js";
+import { orError, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { Conditions, Connection } from "../engine/connection.js";
 import { Engine } from "../engine/engine.js";
 import { errorOfFile } from "../engine/handle.js";

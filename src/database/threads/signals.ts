@@ -1,6 +1,7 @@
 // The shared memory through which the main thread watches and interrupts a worker that is too busy for messages.
-import type { Client } from "../../sqlite/database/sessions/call.js";
-import type { SqlError } from "../../sqlite/database/statements/sql-error.js";
+
+import type { SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import type { Client } from "../../sqlite/shared/writers/writer-queue.js";
 import { Code, sqliteError } from "../engine/codes.js";
 
 /** In one request. */

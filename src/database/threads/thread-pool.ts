@@ -1,7 +1,8 @@
 // The workers of one replica. They start when they are needed, and end when they have been idle or have grown large.
 // Writes run in one worker. A connection with temporary objects cannot leave it, so then writes move on to another.
-import type { Client } from "../../sqlite/database/sessions/call.js";
-import { busy, clientHasGone, SqlError } from "../../sqlite/database/statements/sql-error.js";
+
+import { busy, clientHasGone, SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import type { Client } from "../../sqlite/shared/writers/writer-queue.js";
 import { Thread, type ThreadContext, WATCH_MS } from "./thread.js";
 
 const MOST_READERS = 8;

@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
-import { busy, SqlError } from "../../sqlite/database/statements/sql-error.js";
+import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
 import type { Piece } from "../pages/changes/overlay.js";
 import { errorOf, type Notice, type Ran, type Reply, type Request, type Run } from "./messages.js";

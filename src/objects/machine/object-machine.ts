@@ -9,7 +9,7 @@ import type { DurableState, StateMachine } from "../../library/machine/machine.j
 import { namedCommands } from "../../library/machine/named-commands.js";
 import type { CallOf, CommandContext } from "../../library/machine/named-functions.js";
 import { shown } from "../../library/node/option-values.js";
-import { builtInDriver, checkDriver, type SqliteDriver } from "../../sqlite/driver.js";
+import { builtInDriver, checkDriver, type SqliteDriver } from "../../sqlite/shared/native/driver.js";
 import { typeIn } from "./ids.js";
 import { inspectObject, pendingEffects, workPage } from "./inspection.js";
 import type { ObjectTypes } from "./json-object.js";

@@ -10,7 +10,7 @@ import type { Disk } from "../../library/wal/disk.js";
 import { type IdentityFile, readGenesis, readIdentity } from "../../library/wal/identity.js";
 import { decodeGenesis, membershipsOf } from "../../paxos/cluster/genesis.js";
 import type { Memberships } from "../../paxos/terms/membership.js";
-import type { SqliteDriver } from "../../sqlite/driver.js";
+import type { SqliteDriver } from "../../sqlite/shared/native/driver.js";
 import type { Head } from "../machine/saved-objects.js";
 import { readSavedState } from "./copies.js";
 

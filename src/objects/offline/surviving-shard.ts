@@ -14,7 +14,7 @@ import type { ReplicaId, Slot } from "../../paxos/terms/ballot.js";
 import { isPhase2Quorum, type Membership, type MembershipChange } from "../../paxos/terms/membership.js";
 import { changeIn } from "../../paxos/terms/membership-change.js";
 import { commandsOf } from "../../paxos/terms/value.js";
-import type { SqliteDriver } from "../../sqlite/driver.js";
+import type { SqliteDriver } from "../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import { machineWithoutProgram, objectMachine } from "../machine/object-machine.js";
 import { ObjectDatabase } from "../store/database.js";

@@ -2,7 +2,7 @@
 import type { OwnOptions, ReplicaOptions } from "../../library/create-replica.js";
 import type { Platform } from "../../library/node/platform.js";
 import { timesOf } from "../../library/node/replica-options.js";
-import { builtInDriver } from "../../sqlite/driver.js";
+import { builtInDriver } from "../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../machine/object-machine.js";
 import type { Objects } from "../machine/objects.js";

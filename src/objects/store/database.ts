@@ -5,8 +5,13 @@ import { crc32 } from "../../base/crc32.js";
 import { noSpace } from "../../base/no-space.js";
 import { stateBytes, stateIn } from "../../library/machine/json-state.js";
 import { MachineMismatch, type ScrubStep, type StateCorrupt } from "../../library/machine/machine.js";
-import { Connection, PAGE_BYTES } from "../../sqlite/connection.js";
-import { type DriverStatement, localErrorOf, type SqliteDriver, unusable } from "../../sqlite/driver.js";
+import { Connection, PAGE_BYTES } from "../../sqlite/shared/native/connection.js";
+import {
+  type DriverStatement,
+  localErrorOf,
+  type SqliteDriver,
+  unusable,
+} from "../../sqlite/shared/native/driver.js";
 import { ObjectTable } from "./object-table.js";
 import { type Extent, PACK_SETTINGS, type PackSettings, Packs } from "./packs.js";
 import { rowOf, schemaOf, Table, type Transaction, type Verified } from "./table.js";

@@ -2,7 +2,7 @@
 // committed: a busy record is written once per commit, and a transaction that a full disk has ended is easy to repeat.
 import { crc32 } from "../../base/crc32.js";
 import { mixByte, mixNumber } from "../../base/digest.js";
-import type { DriverStatement } from "../../sqlite/driver.js";
+import type { DriverStatement } from "../../sqlite/shared/native/driver.js";
 
 export const NEVER = Number.POSITIVE_INFINITY;
 

@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import type { LastingConnection } from "../../../src/database/sessions/lasting-connection.js";
 import { plainQuery } from "../../../src/database/threads/runner.js";
-import { Failure, type Query, type Rows } from "../../../src/sqlite/database/client-for-tests.js";
-import { SqlError } from "../../../src/sqlite/database/statements/sql-error.js";
+import { Failure, type Query, type Rows } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import { SqlError } from "../../../src/sqlite/shared/queries/sql-error.js";
 import { INTERRUPTED, type Server, type Stage } from "./stage.js";
 import type { Request, UsedStream } from "./stream-user.js";
 

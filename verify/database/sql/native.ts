@@ -1,6 +1,7 @@
 // Native SQLite on a local file: what every client of the search must be unable to tell its database from.
-import type { DriverConnection } from "../../../src/sqlite/driver.js";
+
 import { plainDatabase } from "../../../src/sqlite/machines-for-tests.js";
+import type { DriverConnection } from "../../../src/sqlite/shared/native/driver.js";
 import { textOf } from "../../sqlite/steps.js";
 
 /** The result of a script, or of anything else whose rows the client does not get. */

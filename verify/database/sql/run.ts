@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { Topic } from "../../../src/library/replica/calls/questions.js";
-import { encodeLockRequest, Wish } from "../../../src/sqlite/database/sessions/lock-keeper.js";
+import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
 import { Client, statementsIn } from "./client.js";

@@ -1,7 +1,7 @@
 // Uses one stream as a program uses a connection: it keeps settings and temporary tables, and goes on after errors.
 import assert from "node:assert/strict";
 import { REBUILD_PAUSE_MS } from "../../../src/database/sessions/table-rebuild.js";
-import { Failure, type Query, type Rows } from "../../../src/sqlite/database/client-for-tests.js";
+import { Failure, type Query, type Rows } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import { isSqlError, marked, type Transaction } from "./history.js";
 import { failed, resultOf } from "./native.js";
 import { CRASHED, GONE, type Stage, TIMEOUTS } from "./stage.js";

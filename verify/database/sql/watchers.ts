@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import type { Context } from "../../../src/database/sessions/context.js";
 import { watch } from "../../../src/database/sessions/live-query.js";
-import { Failure, type TestClient } from "../../../src/sqlite/database/client-for-tests.js";
-import { SqlError } from "../../../src/sqlite/database/statements/sql-error.js";
+import { Failure, type TestClient } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import { SqlError } from "../../../src/sqlite/shared/queries/sql-error.js";
 import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
 import type { Dice } from "../../server/world/dice.js";
 import type { Statements } from "./statements.js";

@@ -1,15 +1,19 @@
 // What programs do with the database, careless ones included. Each notes in the history what it is told.
 import assert from "node:assert/strict";
-import type { StoredValue } from "../../../src/sqlite/connection.js";
+import {
+  CRASHED,
+  type DatabaseCluster,
+  TIMEOUTS,
+} from "../../../src/sqlite/create-database/cluster-for-tests.js";
+import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
 import {
   Failure,
   type Query,
   type Rows,
   type TestClient,
   type TestStream,
-} from "../../../src/sqlite/database/client-for-tests.js";
-import { CRASHED, type DatabaseCluster, TIMEOUTS } from "../../../src/sqlite/database/cluster-for-tests.js";
-import { splitScript } from "../../../src/sqlite/database/statements/statement.js";
+} from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import type { StoredValue } from "../../../src/sqlite/shared/native/connection.js";
 import type { Dice } from "../../server/world/dice.js";
 import type { Schema } from "../schema.js";
 import { drawStatement, literalOf, type Statement, textOf } from "../steps.js";

@@ -2,7 +2,7 @@
 // the order of the log, and must give each of their results. Every other transaction must get its results in one of the
 // states between its start and its end.
 import assert from "node:assert/strict";
-import type { Entry } from "../../../src/sqlite/database/machine/entry.js";
+import type { Entry } from "../../../src/sqlite/create-database/machine/entry.js";
 import { Alone } from "../alone.js";
 import { type Statement, textOf } from "../steps.js";
 

@@ -3,10 +3,10 @@
 import assert from "node:assert/strict";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { Topic } from "../../../src/library/replica/calls/questions.js";
-import { Failure } from "../../../src/sqlite/database/client-for-tests.js";
-import { DatabaseCluster, olderDriver } from "../../../src/sqlite/database/cluster-for-tests.js";
-import { encodeLockRequest, Wish } from "../../../src/sqlite/database/sessions/lock-keeper.js";
-import { splitScript } from "../../../src/sqlite/database/statements/statement.js";
+import { DatabaseCluster, olderDriver } from "../../../src/sqlite/create-database/cluster-for-tests.js";
+import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
+import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
 import { Dice } from "../../server/world/dice.js";
 import { Schema } from "../schema.js";
 import { Clients, type Stage } from "./clients.js";

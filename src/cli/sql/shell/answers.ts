@@ -1,7 +1,8 @@
 // Reads Hrana's answers to the shell, whose every pipeline is a batch and `get_autocommit`.
-import type { StoredValue } from "../../../sqlite/connection.js";
-import { readValue } from "../../../sqlite/database/hrana/requests.js";
-import type { HttpAnswer } from "../../../sqlite/database/hrana/service.js";
+
+import { readValue } from "../../../sqlite/shared/hrana/requests.js";
+import type { HttpAnswer } from "../../../sqlite/shared/hrana/service.js";
+import type { StoredValue } from "../../../sqlite/shared/native/connection.js";
 
 /** What the user is told, as opposed to a bug. */
 export class ShellError extends Error {

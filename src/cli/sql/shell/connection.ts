@@ -4,7 +4,7 @@ import { messageOf } from "../../../base/thrown.js";
 import { headOf } from "../../../database/engine/sql-text.js";
 import { kindOf } from "../../../database/sessions/statement-kind.js";
 import { randomHex } from "../../../library/node/random-hex.js";
-import { batonOf, stateIn } from "../../../sqlite/database/hrana/baton.js";
+import { batonOf, stateIn } from "../../../sqlite/shared/hrana/baton.js";
 import { type Answer, type Ran, type Rows, readAnswer, ShellError } from "./answers.js";
 import { NotSent, type Transport } from "./transport.js";
 

@@ -1,6 +1,6 @@
 // The ways in which the shell prints rows. Each yields lines.
 import stringWidth from "string-width";
-import { quoted, type StoredValue } from "../../../sqlite/connection.js";
+import { quoted, type StoredValue } from "../../../sqlite/shared/native/connection.js";
 import { printable, printableLine } from "../printable.js";
 import type { Rows } from "./answers.js";
 import { hexOf, literal } from "./literals.js";

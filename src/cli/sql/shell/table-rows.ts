@@ -1,6 +1,6 @@
 // Reads all rows of a table as literals, in pages that fit an answer.
 import { isUtf8 } from "node:buffer";
-import { quoted, type StoredValue } from "../../../sqlite/connection.js";
+import { quoted, type StoredValue } from "../../../sqlite/shared/native/connection.js";
 import { type Rows, ShellError } from "./answers.js";
 import { literal, textInHex } from "./literals.js";
 

@@ -27,7 +27,7 @@ export const Topic = {
   catalog: 6,
   /** Object commands that the leader is asked to run: see `objects/node/calls/forwarder.ts`. */
   tasks: 7,
-  /** Which replica may write: see `sqlite/database/sessions/lock-keeper.ts`. */
+  /** Which replica may write: see `sqlite/shared/writers/lock-keeper.ts`. */
   writeLock: 8,
   /** A query of an object, from a node with an older program: see `objects/node/deploys/forwarded-queries.ts`. */
   objectQueries: 12,
@@ -39,11 +39,11 @@ export const Topic = {
   clock: 17,
   /** To any member. Whether its state has a slot as it was first executed: see `health/known-past.ts`. */
   past: 18,
-  /** To any member. What its SQLite makes of an entry: see `sqlite/database/sessions/mixed-versions.ts`. */
+  /** To any member. What its SQLite makes of an entry: see `sqlite/create-database/sessions/mixed-versions.ts`. */
   trial: 19,
-  /** To any member. For whom to keep the write lock: see `sqlite/database/sessions/reservation.ts`. */
+  /** To any member. For whom to keep the write lock: see `sqlite/shared/writers/reservation.ts`. */
   reservation: 30,
-  /** To any member. The free space on its disk: see `sqlite/database/sessions/room.ts`. */
+  /** To any member. The free space on its disk: see `sqlite/create-database/sessions/room.ts`. */
   room: 31,
   /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
   alarms: 64,

@@ -13,7 +13,7 @@ import { SnapshotFiles } from "../../../library/replica/snapshots/files.js";
 import { snapshotName } from "../../../library/replica/snapshots/names.js";
 import { encodeMeta } from "../../../library/replica/state/meta.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
-import type { SqliteDriver } from "../../../sqlite/driver.js";
+import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
 import type { NodeSnapshot } from "../../node/node-snapshot.js";
 import { TEMPORARY } from "../host/copy-backups.js";
 import type { Folders } from "../host/copy-folders.js";

@@ -6,7 +6,7 @@ import { messageOf } from "../../../base/thrown.js";
 import { StateCorrupt } from "../../../library/machine/machine.js";
 import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { withBackup } from "../../../library/node/embedded-storage.js";
-import { localErrorOf } from "../../../sqlite/driver.js";
+import { localErrorOf } from "../../../sqlite/shared/native/driver.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import type { NodeSnapshot } from "../../node/node-snapshot.js";
 import { BackupFiles, type BackupFilesOptions } from "./backup-files.js";

@@ -5,7 +5,7 @@ import type { PlatformSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
-import type { SqliteDriver } from "../../../sqlite/driver.js";
+import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
 import { CallSessions } from "../../machine/call-sessions.js";
 import { type Catalog, EMPTY_CATALOG, keepingEarly } from "../../machine/catalog.js";
 import type { BackupCaveats } from "../../machine/caveats.js";

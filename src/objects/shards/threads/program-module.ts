@@ -3,7 +3,7 @@ import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
 import { shown } from "../../../library/node/option-values.js";
-import type { SqliteDriver } from "../../../sqlite/driver.js";
+import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { ObjectOptions } from "../../machine/object-machine.js";
 
