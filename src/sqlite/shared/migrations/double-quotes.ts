@@ -3,14 +3,8 @@
 import { messageOf } from "../../../base/thrown.js";
 import { type Connection, quoted } from "../native/connection.js";
 import { examine } from "../text/examine.js";
-import {
-  contentOf,
-  replaceStatements,
-  type Statement,
-  statementsIn,
-  type Token,
-  textOf,
-} from "../text/statements.js";
+import { replaceStatements, type Statement, statementsIn, textOf } from "../text/statements.js";
+import { contentOf, type Token } from "../text/tokens.js";
 import type { Migration } from "./migration.js";
 
 const UNKNOWN_WORD = /no such column: "([\s\S]*)" - should this be a string literal/;

@@ -1,13 +1,8 @@
 // A migration as the program has it, as it runs, and as it is recognized.
 import { crc32 } from "node:zlib";
 import type { MigrationLabel } from "../../../library/machine/manifest.js";
-import {
-  contentOf,
-  replaceStatements,
-  type Statement,
-  statementsIn,
-  type Token,
-} from "../text/statements.js";
+import { replaceStatements, type Statement, statementsIn } from "../text/statements.js";
+import { contentOf, type Token } from "../text/tokens.js";
 
 export interface WrittenMigration {
   readonly sql: string;

@@ -1,37 +1,17 @@
 // Reads as much of SQL as it takes to say who may run a statement. Rule: nothing may end the transaction that many
 // commands share, or change the connection, because a restart would undo that.
 
+import { statementsOf } from "./statements.js";
+import { termsIn } from "./terms.js";
+import type { Token } from "./tokens.js";
+
 /** Each may do what those before it may. */
 export const QUERY = 0;
 export const COMMAND = 1;
 export const MIGRATION = 2;
 export type Caller = typeof QUERY | typeof COMMAND | typeof MIGRATION;
 
-/** To SQLite, a byte-order mark before a word is a space. */
-const TOKEN =
-  /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|'[^']*'|"[^"]*"|`[^`]*`|\[[^\]]*\]|\?\d*|[:@$]?(?!\ufeff)[\w\u0080-\uffff][\w$\u0080-\uffff]*|[;()]/g;
-
-/** Words in upper case, quoted texts, parameters, parentheses and semicolons. */
-function tokensOf(sql: string): string[] {
-  const tokens = sql.match(TOKEN) ?? [];
-  return tokens.filter((token) => !/^(?:--|\/\*)/.test(token)).map((token) => token.toUpperCase());
-}
-
-function statementsOf(sql: string): string[][] {
-  const statements: string[][] = [[]];
-  for (const token of tokensOf(sql)) {
-    const words = statements.at(-1)!;
-    if (token === ";" && !isInTrigger(words)) statements.push([]);
-    else words.push(token);
-  }
-  return statements.filter((words) => words.length > 0);
-}
-
-/** The body of a trigger has semicolons of its own. */
-export function isInTrigger(words: readonly string[]): boolean {
-  const isTrigger = /^CREATE (?:TEMP |TEMPORARY )?TRIGGER /.test(words.slice(0, 4).join(" "));
-  return isTrigger && !(words.at(-2) === ";" && words.at(-1) === "END");
-}
+const wordsIn = (sql: string): string[] => termsIn(sql).map(({ text }) => text.toUpperCase());
 
 const OF_DATA = ["SELECT", "VALUES", "WITH", "INSERT", "REPLACE", "UPDATE", "DELETE"];
 const OF_SCHEMA = ["CREATE", "ALTER", "DROP", "REINDEX", "ANALYZE"];
@@ -95,7 +75,8 @@ export interface Examined {
 /** Throws if nobody may run `sql`. */
 export function examine(sql: string): Examined {
   if (typeof sql !== "string") throw new TypeError(`SQL must be a string, not ${typeof sql}`);
-  const statements = statementsOf(sql);
+  const terms = termsIn(sql);
+  const statements = statementsOf(terms).map(({ words }) => words);
   const caller = statements.reduce<number>((most, words) => Math.max(most, callerOf(words)), QUERY) as Caller;
   const words = statements.flat();
   const analyzes = words.some((word) => unquoted(word) === "PRAGMA_OPTIMIZE");
@@ -110,7 +91,7 @@ export function examine(sql: string): Examined {
       statements.length === 1 &&
       words[0] === "INSERT" &&
       !words.some((word) => MAY_ADD_NO_ROW.includes(word)),
-    names: words.some(isNamedParameter) ? namesIn(sql) : NO_NAMES,
+    names: words.some(isNamedParameter) ? namesAmong(terms) : NO_NAMES,
     numbered: numberedIn(words),
   };
 }
@@ -131,8 +112,9 @@ function isNamedParameter(token: string): boolean {
   return token[0] === ":" || token[0] === "@" || token[0] === "$";
 }
 
-function namesIn(sql: string): Set<string> {
-  return new Set((sql.match(TOKEN) ?? []).filter(isNamedParameter).flatMap((name) => [name, name.slice(1)]));
+function namesAmong(terms: readonly Token[]): Set<string> {
+  const names = terms.map(({ text }) => text).filter(isNamedParameter);
+  return new Set(names.flatMap((name) => [name, name.slice(1)]));
 }
 
 /** A `?` has the number after the highest one so far. */
@@ -148,7 +130,7 @@ function numberedIn(words: readonly string[]): boolean[] | null {
 
 /** What a migration has to do with foreign keys. */
 export function keysIn(sql: string): Record<"turnsOff" | "defers" | "dropsTable" | "needsKeys", boolean> {
-  const starts = statementsOf(sql).map((words) => words.slice(0, 4).map(unquoted).join(" "));
+  const starts = statementsOf(termsIn(sql)).map(({ words }) => words.slice(0, 4).map(unquoted).join(" "));
   const has = (pattern: RegExp): boolean => starts.some((start) => pattern.test(start));
   return {
     turnsOff: has(/^PRAGMA FOREIGN_KEYS (?:\( )?(?:OFF|0|FALSE|NO)$/),
@@ -162,12 +144,12 @@ export function keysIn(sql: string): Record<"turnsOff" | "defers" | "dropsTable"
 /** Whether, for all that a `CREATE` statement says, a plain `INSERT` just adds its rows, and gives them rowids. */
 export function isPlainDefinition(sql: string): boolean {
   const unusual = ["VIEW", "TRIGGER", "VIRTUAL", "WITHOUT", "CONFLICT", ...OF_LAST_STATEMENT];
-  return !tokensOf(sql).some((word) => unusual.includes(unquoted(word)));
+  return !wordsIn(sql).some((word) => unusual.includes(unquoted(word)));
 }
 
 /** The functions, in lower case, whose results a `CREATE` statement stores in an index or a generated column. */
 export function storedFunctionsOf(sql: string): string[] {
-  const words = tokensOf(sql);
+  const words = wordsIn(sql);
   // The first parenthesis follows the name of the table.
   const start = words.indexOf("(") + 1;
   const isIndex = words.slice(0, 3).includes("INDEX");

@@ -1,11 +1,5 @@
-// Cuts the text of a migration into statements and tokens that know their place, so that it can be compared and edited.
-import { isInTrigger } from "./examine.js";
-
-export interface Token {
-  readonly text: string;
-  /** Where it begins in the migration. */
-  readonly at: number;
-}
+// Cuts SQL into statements whose tokens know their place, so that it can be compared and edited.
+import { type Token, tokensIn } from "./tokens.js";
 
 export interface Statement {
   /** Without comments and the final semicolon; never empty. */
@@ -14,22 +8,27 @@ export interface Statement {
   readonly words: readonly string[];
 }
 
-/** To SQLite, as to `\s`, a byte-order mark before a word is a space. */
-const TOKEN =
-  /--[^\n]*|\/\*[\s\S]*?(?:\*\/|$)|(?:'[^']*')+|(?:"[^"]*")+|`[^`]*`|\[[^\]]*\]|(?!\ufeff)[\w$\u0080-\uffff]+|\S/g;
-
 export function statementsIn(sql: string): Statement[] {
+  return statementsOf(tokensIn(sql));
+}
+
+export function statementsOf(all: readonly Token[]): Statement[] {
   const statements = [{ tokens: [] as Token[], words: [] as string[] }];
-  for (const { 0: text, index: at } of sql.matchAll(TOKEN)) {
-    if (text.startsWith("--") || text.startsWith("/*")) continue;
+  for (const token of all) {
     const { tokens, words } = statements.at(-1)!;
-    if (text === ";" && !isInTrigger(words)) statements.push({ tokens: [], words: [] });
+    if (token.text === ";" && !isInTrigger(words)) statements.push({ tokens: [], words: [] });
     else {
-      tokens.push({ text, at });
-      words.push(text.toUpperCase());
+      tokens.push(token);
+      words.push(token.text.toUpperCase());
     }
   }
   return statements.filter(({ tokens }) => tokens.length > 0);
+}
+
+/** The body of a trigger has semicolons of its own. */
+function isInTrigger(words: readonly string[]): boolean {
+  const isTrigger = /^CREATE (?:TEMP |TEMPORARY )?TRIGGER /.test(words.slice(0, 4).join(" "));
+  return isTrigger && !(words.at(-2) === ";" && words.at(-1) === "END");
 }
 
 /** The part of `sql` from the statement's first token to its last. With `changes`, some tokens get another text. */
@@ -59,10 +58,4 @@ export function replaceStatements(
     from = last.at + last.text.length;
   }
   return text + sql.slice(from);
-}
-
-/** What a token in single or double quotes says. */
-export function contentOf({ text }: Token): string {
-  const quote = text[0]!;
-  return text.slice(1, -1).replaceAll(quote + quote, quote);
 }
