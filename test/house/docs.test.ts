@@ -187,7 +187,9 @@ test("CI runs every command of `npm run test:all`, and no search is smaller ther
   const { scripts } = manifest;
   const commands = scripts["test:all"]!.replace("npm run test:search", scripts["test:search"]!).split(" && ");
   const lines = readText(".ci/run").replace(/^#.*/gm, "");
-  for (const command of commands) assert.match(lines, new RegExp(`${command}(?: -- --quick)?$`, "m"));
+  // `verify/search/searches.test.ts` has the suites.
+  for (const command of commands.filter((each) => !each.includes("--suite")))
+    assert.match(lines, new RegExp(`${command}(?: -- --quick)?$`, "m"));
 });
 
 test("a whole run of CI and the hosted workflow both have every part of .ci/run", () => {
@@ -198,16 +200,4 @@ test("a whole run of CI and the hosted workflow both have every part of .ci/run"
   const whole = /^whole_run\(\) \{$[^}]*/m.exec(script)![0];
   for (const part of parts)
     assert.match(whole, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
-});
-
-test("every simulator is part of `check`, of `test:search`, and of the nightly run with its usual driver", () => {
-  const { scripts } = manifest;
-  // `sim:sessions` is a part of `sim:sqlite`.
-  const simulators = Object.keys(scripts).filter(
-    (name) => name.startsWith("sim:") && name !== "sim:sessions",
-  );
-  for (const name of simulators) {
-    for (const commands of [scripts.check!, scripts["test:search"]!, readText(".ci/nightly")])
-      assert.match(commands, new RegExp(`(^|&& )npm run ${name} `, "m"));
-  }
 });

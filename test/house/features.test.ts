@@ -1,9 +1,11 @@
 // Keeps the table of features in docs/internals/verification.md complete: whatever a user can turn on or call has a
 // row that says which search exercises it.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SETTINGS } from "../../src/cli/serve/settings.js";
 import { METHOD_PATHS } from "../../src/server/etcd/calls/rules.js";
+import { SEARCHES } from "../../verify/search/searches.js";
 import { SITUATIONS } from "../../verify/server/situations.js";
 import { readText } from "../support/checkout.js";
 
@@ -41,12 +43,12 @@ test("every row names searches that exist, or says that there is none", () => {
   for (const { feature, search } of ROWS) {
     assert.ok(search.startsWith("none") || quoted(search).length > 0, feature);
     for (const script of quoted(search).filter((text) => !text.includes("/")))
-      assert.ok(script in manifest.scripts, `${feature}: ${script}`);
+      assert.ok(SEARCHES.has(script) || script in manifest.scripts, `${feature}: ${script}`);
   }
 });
 
 test("the rows of the simulated server are the features whose situations it must reach", () => {
-  const rows = ROWS.filter(({ search }) => search.includes("`sim:server`")).map(({ feature }) => feature);
+  const rows = ROWS.filter(({ search }) => search.includes("`server`")).map(({ feature }) => feature);
   const features = Object.keys(SITUATIONS);
   assert.deepEqual(
     features.filter((feature) => !rows.some((row) => row.includes(feature))),

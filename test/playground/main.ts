@@ -340,7 +340,7 @@ describe("guided tours", () => {
 
 test("the end of a simulated run, as `npm run sim` suggests for a seed that fails", async (t) => {
   const running = start(process.execPath, [
-    join(ROOT, "dist/verify/sim/cli/main.js"),
+    join(ROOT, "dist/verify/search/main.js"),
     "--seed",
     "1",
     "--show",

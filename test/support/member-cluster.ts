@@ -89,7 +89,7 @@ export class MemberCluster {
     const dice = new PlainDice(0);
     this.#options = options;
     const settings = { ...drawSettings(dice), size, witness };
-    this.site = new Site(new RunLog(undefined, this.time), dice, settings, {
+    this.site = new Site(new RunLog(this.time), dice, settings, {
       follow: () => {},
       backupDirectory: () => assert.fail("no backups are scheduled"),
     });

@@ -1,4 +1,4 @@
-// `npm run bitflips -- --flips N --seed S`: N single-bit flips in the stores of a cluster of three. Exit status 1:
+// `npm run sim -- bitflips --flips N --seed S`: N single-bit flips in the stores of a cluster of three. Exit status 1:
 // there was a wrong answer, or a replica did not serve again by itself; 2: wrong usage.
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
@@ -8,7 +8,7 @@ const OPTIONS = {
   flips: { type: "string", default: "1000" },
   seed: { type: "string", default: "1" },
 } as const;
-const USAGE = "npm run bitflips -- [--flips N] [--seed S]";
+const USAGE = "npm run sim -- bitflips [--flips N] [--seed S]";
 
 /** Throws an `Error` if the arguments are invalid. */
 function readPlan(): { wanted: number; seed: number } {

@@ -1,4 +1,4 @@
-// The table of bad sectors, and which parts of a data directory go bad: `npm run chaos` relies on these rules.
+// The table of bad sectors, and which parts of a data directory go bad: `npm run sim -- chaos` relies on these rules.
 
 import assert from "node:assert/strict";
 import { mkdirSync, statSync, writeFileSync } from "node:fs";

@@ -1,4 +1,4 @@
-// `npm run chaos -- --cycles N`: kills real processes under load, on a disk that loses unsynced data, and checks after
+// `npm run sim -- chaos --cycles N`: kills real processes under load, on a disk that loses unsynced data, and checks after
 // each restart that nothing acknowledged is lost. Exit status 0: everything is there; 1: not; 2: wrong usage.
 //   --cycles N      default 60      --seed S      for random choices, not for timing; default: random
 //   --folder DIR    parent of its folder, on a real file system; default: the system's temporary folder
@@ -112,7 +112,7 @@ function endWith(campaign: Campaign, remove: () => void): void {
 }
 
 const USAGE =
-  "npm run chaos -- [--cycles N] [--seed S] [--folder DIR] [--small-log] [--quick-scrub] [--planted BUG]";
+  "npm run sim -- chaos [--cycles N] [--seed S] [--folder DIR] [--small-log] [--quick-scrub] [--planted BUG]";
 
 helpIfAsked(USAGE);
 try {

@@ -24,8 +24,8 @@ export interface Outcome {
   readonly reached: Set<Situation>;
 }
 
-export async function runClients(seed: number, trace?: (line: string) => void): Promise<Outcome> {
-  const world = new World(seed, trace);
+export async function runClients(seed: number): Promise<Outcome> {
+  const world = new World(seed);
   const { log } = world;
   await log.play(() => new Run(world).play());
   return { failure: log.violation === null ? null : new Error(log.violation), reached: world.reached };

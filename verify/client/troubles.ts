@@ -1,5 +1,7 @@
 // The faults that aim at clients: their connections, sessions and logins, and the history that their watches need.
+
 import { failureOf } from "../../src/server/etcd/calls/errors.js";
+import { injects } from "../search/current-run.js";
 import { AUTH, type Client, ifRefused, KV } from "../server/clients/client.js";
 import type { Network } from "./network.js";
 import type { World } from "./world.js";
@@ -31,6 +33,7 @@ export class Troubles {
     };
     for (const end = log.now + ms; log.now < end; await log.sleep(dice.below(pauseMs))) {
       const kind = dice.weighted(WEIGHTS);
+      if (!injects(kind)) continue;
       log.tell("-", `trouble: ${kind}`);
       troubles[kind]().catch(ifRefused).catch(log.fail);
     }

@@ -19,8 +19,8 @@ export class World {
   readonly truth: Truth;
   readonly reached = new Set<Situation>();
 
-  constructor(seed: number, trace?: (line: string) => void) {
-    this.log = new RunLog(trace);
+  constructor(seed: number) {
+    this.log = new RunLog();
     this.dice = new Dice(seed);
     const drawn = drawSettings(this.dice);
     // Clients have a fixed list of endpoints, so members keep their addresses.

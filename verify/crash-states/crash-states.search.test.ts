@@ -1,4 +1,4 @@
-// A small part of what `npm run crash-states` does, and a check that it finds the bugs that it is meant to find.
+// A small part of what `npm run sim -- crash-states` does, and a check that it finds the bugs that it is meant to find.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { occurrences } from "../../test/support/patched-tree.js";

@@ -1,4 +1,4 @@
-// `npm run crash-states`: creates every state in which a power failure may leave the disk of some workloads, and
+// `npm run sim -- crash-states`: creates every state in which a power failure may leave the disk of some workloads, and
 // recovers each with the code of a real start. Exit status 0: all recovered; 1: not, with the command that replays the
 // failure; 2: wrong usage.
 //   --states N    distinct states, for all workloads together; default 20,000
@@ -28,7 +28,7 @@ const OPTIONS = {
 } as const;
 
 const USAGE =
-  "npm run crash-states -- [--states N] [--seed S] [--workers W] [--replay WORKLOAD/VARIANT/POINT/CHOICE | --planted]";
+  "npm run sim -- crash-states [--states N] [--seed S] [--workers W] [--replay WORKLOAD/VARIANT/POINT/CHOICE | --planted]";
 
 /** Returns a sentence if the arguments are invalid. */
 function readPlan(): Plan | string {
@@ -77,7 +77,7 @@ async function enumerate(options: CampaignOptions): Promise<number> {
   const { failure } = campaign;
   if (failure !== null) {
     console.log(`${spotText(failure.spot)}: ${failure.what}`);
-    console.log(`npm run crash-states -- --seed ${options.seed} --replay ${spotText(failure.spot)}`);
+    console.log(`npm run sim -- crash-states --seed ${options.seed} --replay ${spotText(failure.spot)}`);
   }
   const states = campaign.tallies.reduce((sum, { sums }) => sum + sums.size, 0);
   const failed = failure === null ? 0 : 1;

@@ -1,4 +1,4 @@
-// `npm run crash-states -- --planted`: the same enumeration in scratch copies with one bug each. Another test makes
+// `npm run sim -- crash-states --planted`: the same enumeration in scratch copies with one bug each. Another test makes
 // sure that it passes without a bug.
 import { spawn } from "node:child_process";
 import { join } from "node:path";

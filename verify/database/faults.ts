@@ -1,9 +1,11 @@
 // What happens to the processes, disks and links of a cluster with pages. Each fault is over when its promise resolves.
+
 import assert from "node:assert/strict";
 import { BLOCK_BYTES } from "../../src/database/pages/blocks.js";
 import type { Entry } from "../../src/database/pages/changes/entry.js";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { FOLDER } from "../../test/support/page-disk.js";
+import { injects } from "../search/current-run.js";
 import type { Dice } from "../server/world/dice.js";
 
 export const FAULT_SITUATIONS = [
@@ -51,20 +53,19 @@ export class Faults {
       refuse: () => this.#refuseWrites(id),
       damage: () => this.#damage(this.#rotting),
     };
-    return faults[
-      dice.weighted({
-        crash: 6,
-        blackout: 2,
-        close: 1,
-        stall: 1,
-        cut: 2,
-        loseCommit: 4,
-        catchUp: 2,
-        fill: 3,
-        refuse: 2,
-        damage: 2,
-      })
-    ]();
+    const kind = dice.weighted({
+      crash: 6,
+      blackout: 2,
+      close: 1,
+      stall: 1,
+      cut: 2,
+      loseCommit: 4,
+      catchUp: 2,
+      fill: 3,
+      refuse: 2,
+      damage: 2,
+    });
+    return injects(`${kind}, aimed at replica ${id}`) ? faults[kind]() : Promise.resolve();
   }
 
   #last(): Promise<void> {

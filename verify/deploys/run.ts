@@ -1,4 +1,5 @@
 // One seeded run: a cluster with drawn features takes deposits, and between those suffers a few ordinary mistakes.
+import { injects } from "../search/current-run.js";
 import { Developer } from "./deploy.js";
 import type { Situation } from "./situations.js";
 import { World } from "./world.js";
@@ -11,8 +12,8 @@ export interface Outcome {
   readonly reached: Set<Situation>;
 }
 
-export async function runDeploys(seed: number, trace?: (line: string) => void): Promise<Outcome> {
-  const world = new World(seed, trace);
+export async function runDeploys(seed: number): Promise<Outcome> {
+  const world = new World(seed);
   const { log } = world.site;
   await log.play(() => play(world));
   for (const machine of world.machines) machine.stop(false);
@@ -29,6 +30,7 @@ async function play(world: World): Promise<void> {
   for (let count = 0; count < MISTAKES; count += 1) {
     await Promise.all(world.running.map((ledger) => ledger.ready()));
     const isDeploy = dice.chance(0.7);
+    if (!injects(isDeploy ? "a deploy" : "a wrong clock")) continue;
     if (isDeploy && size >= 3 && dice.chance(0.3)) await developer.stopOne();
     await world.depositFor(dice.below(1500));
     await log.sleep(dice.below(dice.pick([100, 1500])));

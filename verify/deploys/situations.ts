@@ -1,4 +1,4 @@
-// What a campaign of `npm run sim:deploys` must reach.
+// What a campaign of `npm run sim -- deploys` must reach.
 
 export const SITUATIONS = [
   "an edited command is deployed after an orderly stop",

@@ -36,13 +36,13 @@ export class World {
   lagging: LedgerMachine | null = null;
   #deposits = 0;
 
-  constructor(seed: number, trace?: (line: string) => void) {
+  constructor(seed: number) {
     const dice = new Dice(seed);
     const settings = { ...drawSettings(dice), replaceAfterMs: undefined };
     const noStore = (): never => {
       throw new Error("the ledger has no key-value store");
     };
-    const site = new Site(new RunLog(trace), dice, settings, { follow: noStore, backupDirectory: noStore });
+    const site = new Site(new RunLog(), dice, settings, { follow: noStore, backupDirectory: noStore });
     this.site = site;
     this.machines = Array.from({ length: settings.size }, (_, i) =>
       site.connect(new LedgerMachine(site, nameOf(i), (fault) => this.faults.push(fault))),

@@ -1,4 +1,4 @@
-// A short run of the fuzzer on every target. `npm run fuzz` runs it for longer.
+// A short run of the fuzzer on every target. `npm run sim -- fuzz` runs it for longer.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SEED } from "../../test/support/seeded.js";

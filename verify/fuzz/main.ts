@@ -1,4 +1,4 @@
-// `npm run fuzz`: sends generated and damaged input to what a stranger reaches before logging in, in this process and
+// `npm run sim -- fuzz`: sends generated and damaged input to what a stranger reaches before logging in, in this process and
 // without sockets. Exit status 0: nothing threw, hung or grew; 1: something did; 2: wrong usage.
 //   TARGET...      http2 (with HPACK, gRPC and protobuf), http1 (with JSON and WebSockets), peers; default: all
 //   --seed N       of the first round; default: the time       --rounds N    of 200 connections each
@@ -9,7 +9,7 @@ import { patchedTree } from "../../test/support/patched-tree.js";
 import { type Campaign, fuzz, TARGET_NAMES, type TargetName } from "./campaign.js";
 import { PLANTED_BUGS } from "./planted-bugs.js";
 
-const USAGE = `npm run fuzz -- [${TARGET_NAMES.join("|")}]... [--seed N] [--rounds N] [--seconds S] [--planted]`;
+const USAGE = `npm run sim -- fuzz [${TARGET_NAMES.join("|")}]... [--seed N] [--rounds N] [--seconds S] [--planted]`;
 
 const OPTIONS = {
   seed: { type: "string" },
@@ -54,9 +54,11 @@ async function search({ targets, extent }: Plan): Promise<boolean> {
     if (failure === null) continue;
     hasPassed = false;
     console.log(
-      `${failure}\nTo repeat the round: npm run fuzz -- ${target} --seed ${extent.seed + done} --rounds 1`,
+      `${failure}\nTo repeat the round: npm run sim -- fuzz ${target} --seed ${extent.seed + done} --rounds 1`,
     );
-    console.log(`With those before it: npm run fuzz -- ${target} --seed ${extent.seed} --rounds ${done + 1}`);
+    console.log(
+      `With those before it: npm run sim -- fuzz ${target} --seed ${extent.seed} --rounds ${done + 1}`,
+    );
   }
   return hasPassed;
 }

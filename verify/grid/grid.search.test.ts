@@ -1,4 +1,4 @@
-// A small part of what `npm run grid` does, and a check that it finds the bugs that it is meant to find.
+// A small part of what `npm run sim -- grid` does, and a check that it finds the bugs that it is meant to find.
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// `npm run grid`: damages 3 replicas x 4 parts in all 4,096 combinations, for the log and for snapshots. Exit status 0:
+// `npm run sim -- grid`: damages 3 replicas x 4 parts in all 4,096 combinations, for the log and for snapshots. Exit status 0:
 // everything with an intact copy was recovered, and the rest stayed safely unavailable; 1: not; 2: wrong usage.
 //   --log, --snapshots    only one of the two; default: both       --workers W    default: all cores
 //   --replay GRID/N       a single combination, by its number
@@ -22,7 +22,7 @@ const OPTIONS = {
   replay: { type: "string" },
 } as const;
 
-const USAGE = "npm run grid -- [--log] [--snapshots] [--workers W] | --replay GRID/N";
+const USAGE = "npm run sim -- grid [--log] [--snapshots] [--workers W] | --replay GRID/N";
 
 /** Returns a sentence if the arguments are invalid. */
 function planOrUsage(): Plan | string {
@@ -75,7 +75,7 @@ async function tryAll({ grids, workers }: Plan): Promise<number> {
     failed += wrong;
     for (const { combination, what } of shown) {
       console.log(`${grid.name}, ${mapOf(combination)}: ${what}`);
-      console.log(`npm run grid -- --replay ${grid.name}/${combination}`);
+      console.log(`npm run sim -- grid --replay ${grid.name}/${combination}`);
     }
   }
   console.log(`${passed} passed, ${failed} failed`);

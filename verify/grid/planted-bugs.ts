@@ -2,7 +2,7 @@
 import type { Mutant } from "../mutants/mutant.js";
 
 interface PlantedBug extends Mutant {
-  /** As an argument for `npm run grid -- --replay`. */
+  /** As an argument for `npm run sim -- grid --replay`. */
   readonly shownBy: string;
 }
 

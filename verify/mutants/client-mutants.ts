@@ -1,4 +1,4 @@
-// Ways to break the retries, sessions, watches and leases of `synod/client`, which `npm run sim:client` must find.
+// Ways to break the retries, sessions, watches and leases of `synod/client`, which `npm run sim -- client` must find.
 import type { Mutant } from "./mutant.js";
 
 const CALLS = "src/client/calls/calls.ts";
@@ -73,5 +73,5 @@ const BUGS: readonly Mutant[] = [
 
 export const CLIENT_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/client/main.ts --seeds 1-300",
+  search: "client",
 }));

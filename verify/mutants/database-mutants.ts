@@ -172,6 +172,6 @@ const BUGS: readonly Mutant[] = [
 
 export const DATABASE_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/sqlite/sessions/main.ts --seeds 1-300",
+  search: "sessions",
   needsSqlite: true,
 }));

@@ -1,4 +1,4 @@
-// Ways to let an edited command or a wrong clock do harm (C1 to C3, T1), which `npm run sim:deploys` must find.
+// Ways to let an edited command or a wrong clock do harm (C1 to C3, T1), which `npm run sim -- deploys` must find.
 import type { Mutant } from "./mutant.js";
 
 const CLOCK = "src/library/replica/time/cluster-clock.ts";
@@ -64,5 +64,5 @@ const BUGS: readonly Mutant[] = [
 
 export const DEPLOY_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/deploys/main.ts --seeds 1-300",
+  search: "deploys",
 }));

@@ -111,5 +111,5 @@ const BUGS: readonly Mutant[] = [
 
 export const DISCOVERY_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/server/main.ts",
+  search: "server",
 }));

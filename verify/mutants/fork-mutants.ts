@@ -1,4 +1,4 @@
-// Planted bugs in the comparison of histories (G12), which `npm run sim:server` must find.
+// Planted bugs in the comparison of histories (G12), which `npm run sim -- server` must find.
 import type { Mutant } from "./mutant.js";
 
 const FORKS = "src/library/replica/peers/forks.ts";
@@ -50,5 +50,5 @@ const BUGS: readonly Mutant[] = [
 
 export const FORK_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/server/main.ts",
+  search: "server",
 }));

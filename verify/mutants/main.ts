@@ -8,9 +8,11 @@
 //   --walks N        random walks of the core between the seeds; default 1500
 //   --workers N      default: all cores    --limit S    CPU seconds for each bug; default 400
 //   --no-control     leaves out the simulator's campaign without a bug; other catches are still checked
+
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
 import { helpIfAsked } from "../../test/support/help.js";
+import { HAS_SQLITE } from "../search/has-sqlite.js";
 import { type Catches, changedAmong, DUE, readCatches, sourcesOf, writeCatches } from "./catches.js";
 import type { Mutant } from "./mutant.js";
 import { MUTANTS } from "./mutants.js";
@@ -18,7 +20,6 @@ import { type Campaign, tryOut, type Verdict } from "./trial.js";
 
 /** The rest of a violation is evidence, which replaying the seed shows. */
 const SHOWN = 150;
-const HAS_SQLITE = (process.env.TEST_SQLITE_DRIVER ?? process.getBuiltinModule("node:sqlite")) !== undefined;
 
 interface Plan {
   readonly campaign: Campaign;

@@ -283,6 +283,6 @@ const BUGS: readonly Mutant[] = [
 
 export const OBJECT_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  ...(bug.tests === undefined && { program: "verify/objects/main.ts --seeds 1-300" }),
+  ...(bug.tests === undefined && { search: "objects" }),
   needsSqlite: true,
 }));

@@ -277,10 +277,10 @@ const SQL_BUGS: readonly Mutant[] = [
 ];
 
 export const PAGE_MUTANTS: readonly Mutant[] = [
-  ...BUGS.map((bug) => ({ ...bug, program: "verify/database/pages/main.ts --seeds 1-300" })),
+  ...BUGS.map((bug) => ({ ...bug, search: "pages" as const })),
   ...SQL_BUGS.map((bug) => ({
     ...bug,
-    program: "verify/database/sql/main.ts --seeds 1-300",
+    search: "database" as const,
     needsSqlite: true,
   })),
 ];

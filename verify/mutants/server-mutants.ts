@@ -125,5 +125,5 @@ const BUGS: readonly Mutant[] = [
 
 export const SERVER_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  program: "verify/server/main.ts",
+  search: "server",
 }));

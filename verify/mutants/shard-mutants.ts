@@ -365,6 +365,6 @@ const BUGS: readonly Mutant[] = [
 
 export const SHARD_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  ...(bug.tests === undefined && { program: "verify/objects/shards/main.ts --seeds 1-200" }),
+  ...(bug.tests === undefined && { search: "shards" }),
   needsSqlite: true,
 }));

@@ -34,14 +34,14 @@ test("a failure caused by a planted bug shrinks to a scenario of a few lines", (
     const { by, violation } = JSON.parse(campaign) as { by: string; violation: string };
     const seed = by.replace("seed ", "");
     const file = join(planted.directory, "left.scenario");
-    assert.equal(run(planted, "verify/sim/cli/main.js", "--seed", seed, "--shrink", file).status, 1);
-    const again = run(planted, "verify/sim/cli/main.js", "--scenario", file);
+    assert.equal(run(planted, "verify/search/main.js", "--seed", seed, "--shrink", file).status, 1);
+    const again = run(planted, "verify/search/main.js", "--scenario", file);
     assert.equal(again.status, 1);
     assert.equal(invariantOf(violationOf(again.out)!), invariantOf(violation));
     const text = readFileSync(file, "utf8");
     assert.ok(text.includes(`breaks    ${violationOf(again.out)!.replace(/\s+/g, " ")}\n`), text);
     assert.ok(text.split("\n").filter((line) => / s {2}/.test(line)).length <= 10, text);
-    const without = run(sound, "verify/sim/cli/main.js", "--scenario", file);
+    const without = run(sound, "verify/search/main.js", "--scenario", file);
     assert.deepEqual([without.status, violationOf(without.out)], [0, null]);
   } finally {
     planted.remove();

@@ -1,13 +1,11 @@
 // Bugs in the store's long work, which only real lmdb or tiny slices show.
 import type { Mutant } from "./mutant.js";
 
-const RANDOM_TEST = "verify/store/main.ts";
-
 export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "defragment last key",
     what: "a defragmentation misses a change of the last key that it has copied",
-    program: RANDOM_TEST,
+    search: "store",
     file: "src/server/lmdb/entry-copy.ts",
     find: "key.compare(this.#last) <= 0",
     replace: "key.compare(this.#last) < 0",
@@ -15,7 +13,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "defragment rename",
     what: "the directory is not synced after the copy has been given the file's name",
-    program: "verify/crash-states/store/main.ts",
+    search: "store-crashes",
     file: "src/server/lmdb/store-file.ts",
     find: "directory.sync()",
     replace: "Promise.resolve()",
@@ -23,7 +21,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
   {
     name: "index gap",
     what: "the index of a snapshot or checkpoint keeps a put whose delete a compaction has freed meanwhile",
-    program: RANDOM_TEST,
+    search: "store",
     file: "src/server/kv/persistence/index-checkpoint.ts",
     find: "id === NO_KEY || !index.lastChangeUpTo(id, this.#before)",
     replace: "false",

@@ -23,6 +23,9 @@ export interface Verdict extends Found {
   readonly seconds: number;
 }
 
+const ONE_SEARCH = "verify/mutants/until-seed-fails.ts";
+const SEEDS_OF_SEARCH = Array.from({ length: 300 }, (_, i) => String(i + 1));
+
 /** The control runs so far, by their arguments. Many bugs are caught by the same seed. */
 const controls = new Map<string, Promise<Verdict>>();
 
@@ -35,10 +38,12 @@ export async function tryOut(
 ): Promise<Verdict> {
   const args = argumentsFor(mutant, campaign, first);
   const verdict = await runWith(mutant, { args, tests: mutant?.tests }, allowance);
-  if (verdict.by === null || (mutant?.program ?? mutant?.tests) === undefined) return verdict;
-  // Any failure of these counts as a catch, so the same seed or test must pass without the bug.
-  const { program, tests } = mutant!;
-  const again = program === undefined ? args : [args[0]!, "--seeds", seedIn(verdict.by)!, "--json"];
+  const tests = mutant?.tests;
+  const search = mutant?.search ?? (mutant?.hasLeaderLease && tests === undefined ? "leases" : undefined);
+  // The campaign of the other bugs has one control run for all.
+  if (verdict.by === null || (search ?? tests) === undefined) return verdict;
+  // Any failure counts as a catch, so the same seed or test must pass without the bug.
+  const again = search === undefined ? args : [compiled(ONE_SEARCH), search, seedIn(verdict.by)!];
   const key = again.join(" ");
   if (!controls.has(key)) controls.set(key, runWith(null, { args: again, tests }, allowance));
   const { violation, trouble, isCutShort } = await controls.get(key)!;
@@ -85,11 +90,8 @@ const compiled = (source: string): string => join("dist", source.replace(/\.ts$/
 const seedIn = (by: string): string | undefined => /\bseed (\d+)/.exec(by)?.[1];
 
 function argumentsFor(mutant: Mutant | null, { walks, firstSeed, lastSeed }: Campaign, first = ""): string[] {
-  if (mutant?.program !== undefined) {
-    const [program, ...args] = mutant.program.split(" ");
-    const seed = seedIn(first);
-    return [compiled(program!), ...args, "--json", ...(seed === undefined ? [] : ["--first", seed])];
-  }
+  if (mutant?.search !== undefined)
+    return [compiled(ONE_SEARCH), mutant.search, ...new Set([seedIn(first) ?? "1", ...SEEDS_OF_SEARCH])];
   if (mutant?.tests === undefined) {
     return [
       compiled("verify/mutants/until-broken.ts"),

@@ -70,7 +70,7 @@ function runsOf(round: number): Run[] {
 function simulationOf(seed: number): Run {
   return {
     name: values.leases ? `seed ${seed} with leases` : `seed ${seed}`,
-    run: async () => (await runSeed(seed, 0, values.leases)).violation,
+    run: async () => (await runSeed(seed, values.leases)).violation,
   };
 }
 

@@ -41,9 +41,9 @@ export class Cluster implements Surroundings {
   /** The ids of the actions that have frozen a process. */
   readonly #endless = new Set<number>();
 
-  constructor(seed: number, trace?: (line: string) => void, drawOwn?: (dice: Dice) => Partial<Settings>) {
+  constructor(seed: number, drawOwn?: (dice: Dice) => Partial<Settings>) {
     const dice = new Dice(seed);
-    const log = new RunLog(trace, this.time.queue);
+    const log = new RunLog(this.time.queue);
     const draw = dice.next();
     const first = draw < 0.3 ? SINCE.objects : draw < 0.45 ? SINCE.outcomes : PROTOCOL_VERSION;
     const versions = [first, PROTOCOL_VERSION] as const;

@@ -1,6 +1,8 @@
 // What happens to a cluster while it serves: faults, an upgrade of Synod and a change of members, all at the same time.
+
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../src/library/replica/members/member-error.js";
+import { injects } from "../search/current-run.js";
 import type { Site } from "../server/world/site.js";
 import type { Cluster } from "./cluster.js";
 import type { NodeMachine, Running } from "./node-machine.js";
@@ -16,6 +18,7 @@ export async function injectFault({ site, model, machines }: Cluster, withinMs =
   const life = machine.process?.life;
   const ms = dice.below(dice.pick([100, 3000]));
   const kind = dice.weighted({ crash: 3, blackout: 1, close: 2, cut: 4, pause: 1, clock: 2 });
+  if (!injects(kind)) return;
   if (kind === "clock") machine.moveClock(dice.pick([ms, -ms]));
   else if (kind === "cut") await cutOff(site, [machine, ...machines.filter(() => dice.chance(0.2))], ms);
   else if (kind === "pause") {

@@ -21,8 +21,8 @@ export interface Outcome {
   readonly reached: Set<Situation>;
 }
 
-export function runObjects(seed: number, trace?: (line: string) => void): Promise<Outcome> {
-  return runIn(new Cluster(seed, trace), play);
+export function runObjects(seed: number): Promise<Outcome> {
+  return runIn(new Cluster(seed), play);
 }
 
 export async function runIn<Kind extends Cluster>(

@@ -1,5 +1,6 @@
 // One run: random writes, reads and commits on the database of one copy of objects, and on a map. It begins without
 // packs, as a file of Synod 0.4.0 does, and ends with a flipped bit, which must give an error or no wrong answer.
+
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -11,6 +12,7 @@ import type { PackSettings } from "../../src/objects/store/packs.js";
 import { ObjectStore } from "../../src/objects/store/store.js";
 import { type Row, rowOf } from "../../src/objects/store/table.js";
 import { failingDriver } from "../../src/sqlite/machines-for-tests.js";
+import { injects, trace } from "../search/current-run.js";
 import { Dice } from "../server/world/dice.js";
 import { imageOf, tornCheckpoint, tornLog, writeImage } from "./power-failure.js";
 
@@ -101,8 +103,9 @@ class Run {
       for (let left = dice.pick([1, 5, 40]); left > 0; left -= 1) this.#step(dice.pick(busy), deletions);
       if (dice.chance(0.2)) this.#reclaim();
       const ending = dice.weighted({ commit: 6, full: 2, power: 2 });
-      if (ending === "power") this.#losePower();
-      else this.#commit(ending === "full" ? dice.below(dice.pick([5, 50])) : Number.POSITIVE_INFINITY);
+      if (ending === "power" && injects("a power failure")) this.#losePower();
+      else if (ending === "full" && injects("a full disk")) this.#commit(dice.below(dice.pick([5, 50])));
+      else this.#commit(Number.POSITIVE_INFINITY);
       if (dice.chance(0.2)) this.#compareAll();
     }
     this.#commit(Number.POSITIVE_INFINITY);
@@ -120,6 +123,7 @@ class Run {
     const row = dice.chance(deletions)
       ? null
       : rowOf(id, dice.pick([null, null, null, 0, 5, 2 ** 45]), record);
+    trace?.(row === null ? `delete ${id}` : `write ${length} bytes to ${id}`);
     this.#store.write("objects", id, row);
     if (row === null) this.#model.delete(id);
     else this.#model.set(id, row);
@@ -128,6 +132,7 @@ class Run {
   /** The head is the number of the commit. */
   #commit(statements: number, onLogged = (): void => {}): void {
     const number = this.#committed.number + 1;
+    trace?.(`commit ${number}`);
     this.#statementsLeft = statements;
     this.#hasCleaned = false;
     try {

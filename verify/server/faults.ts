@@ -1,5 +1,6 @@
 // The faults of a run. They stay within what the cluster is meant to survive, or else within what G5 assumes: one disk
 // always survives, and a DNS that lies never hides the cluster from enough empty machines to form another.
+import { injects } from "../search/current-run.js";
 import type { Operator } from "./operator.js";
 import type { Dice } from "./world/dice.js";
 import type { Machine } from "./world/machine.js";
@@ -139,6 +140,7 @@ export class Faults {
 
   /** Of a process, a disk, an address or links. */
   #loss(): void {
+    if (!injects("a loss")) return;
     const machine = this.#dice.pick(this.#site.machines);
     this.#dice.pick([
       () => this.#restart(machine),
@@ -156,6 +158,7 @@ export class Faults {
 
   /** Of a member that serves, and often of the leader. */
   #trouble(): void {
+    if (!injects("a trouble")) return;
     const site = this.#site;
     const dice = this.#dice;
     const machine = (dice.chance(0.5) ? site.leaders[0] : undefined) ?? dice.pick(site.machines);

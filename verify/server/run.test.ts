@@ -1,14 +1,15 @@
-// A few runs of the simulated server. `npm run sim:server` has the campaign.
+// A few runs of the simulated server. `npm run sim -- server` has the campaign.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { traceOf } from "../search/current-run.js";
 import { runServer } from "./run.js";
+import { search } from "./search.js";
 
 test("a seed passes, and gives the same run after another one has run", async () => {
-  const traces: string[][] = [[], [], []];
-  for (const [i, seed] of [1, 2, 1].entries())
-    assert.equal((await runServer(seed, (line) => traces[i]!.push(line))).violation, null);
-  assert.deepEqual(traces[2], traces[0]);
-  assert.notDeepEqual(traces[1], traces[0]);
+  const first = await traceOf(() => search.run(1));
+  assert.notDeepEqual(await traceOf(() => search.run(2)), first);
+  assert.deepEqual(await traceOf(() => search.run(1)), first);
 });
 
 for (const [seed, what] of [

@@ -34,10 +34,10 @@ export interface Outcome {
   readonly reached: readonly Situation[];
 }
 
-export async function runServer(seed: number, trace?: (line: string) => void): Promise<Outcome> {
+export async function runServer(seed: number): Promise<Outcome> {
   const reached = new Set<Situation>();
   for (const scenario of [(log: RunLog) => new Run(log, seed).play(), loseDisk, goBackToSnapshots]) {
-    const log = new RunLog(trace);
+    const log = new RunLog();
     await log.play(() => scenario(log, seed));
     for (const situation of log.reached) reached.add(situation);
     if (log.violation !== null) return { violation: log.violation, reached: [...reached] };

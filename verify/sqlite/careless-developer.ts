@@ -1,9 +1,11 @@
 // One run with a developer who deploys whatever a merge has left, calls new commands at once, and rolls back.
 // Rule: acknowledged data stays as it was. A release either works, or the cluster says at once what is wrong with it,
 // and then the release before it or a corrected one works.
+
 import assert from "node:assert/strict";
 import { MachineMismatch, Unavailable } from "../../src/index.js";
 import { type TestCluster, testCluster } from "../../src/testing/index.js";
+import { injects } from "../search/current-run.js";
 import { Dice } from "../server/world/dice.js";
 import { Reference } from "./reference.js";
 import {
@@ -69,6 +71,7 @@ export class CarelessDeveloper {
   }
 
   async #indulge(habit: Habit): Promise<void> {
+    if (!injects(habit)) return;
     const actions: Record<Habit, () => Promise<void>> = {
       "a developer merges a migration before one that has run": () => this.#merge(),
       "a developer edits a migration that has run": () => this.#edit(),

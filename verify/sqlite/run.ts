@@ -1,11 +1,13 @@
 // One run: the same random commands, queries and migrations on SQLite alone and on a simulated cluster, whose replicas
 // crash, are cut off, catch up from snapshots and are upgraded. Results, errors and rows must be equal. Then a careless
 // developer gets a cluster of their own, and so do the sessions of `createDatabase`.
+
 import assert from "node:assert/strict";
 import { CommandRefused, OutcomeUnknown } from "../../src/index.js";
 import { type SqlDatabase, sqliteMachine } from "../../src/sqlite/index.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
 import { type TestCluster, testCluster } from "../../src/testing/index.js";
+import { injects, trace } from "../search/current-run.js";
 import { Dice } from "../server/world/dice.js";
 import { Alone } from "./alone.js";
 import { CarelessDeveloper, HABITS } from "./careless-developer.js";
@@ -115,6 +117,7 @@ class Run {
       );
       for (const [at, steps] of burst.entries()) {
         const found = outcomes[at];
+        trace?.(`${literalsOf(steps)}: ${found}`);
         const expected = await outcomeOf(() => this.alone.command(steps));
         // A replica that has needed a snapshot lacks the result. The rows still show whether the command has run.
         if (found instanceof OutcomeUnknown) continue;
@@ -140,6 +143,7 @@ class Run {
     const away = dice.pick(IDS);
     const others = IDS.filter((id) => id !== away);
     const crashes = dice.chance(0.6);
+    if (!injects(`replica ${away} ${crashes ? "crashes" : "is cut off"}`)) return;
     if (crashes) world.crash(away);
     else world.cut([away], others);
     await this.#work(others, 8);
@@ -160,6 +164,7 @@ class Run {
     const dice = this.#dice;
     const world = this.#world;
     const { sql, rebuilds, undo } = this.#schema.change();
+    trace?.(`a release with ${sql}`);
     const next = programOf([...this.#migrations, sql]);
     for (const id of IDS) {
       await this.#work(IDS, 2);

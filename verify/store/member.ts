@@ -1,11 +1,14 @@
 // One store on lmdb, used as a replica uses it: it executes the log, and between two commands it begins whatever may
 // run beside them. Rule: one commit at a time, and neither commands nor commits during an install.
+
 import assert from "node:assert/strict";
+import { basename } from "node:path";
 import { StateClosed } from "../../src/library/machine/machine.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { decodeHead } from "../../src/server/kv/persistence/head.js";
 import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
+import { injects, trace } from "../search/current-run.js";
 import { drawStoreSizes } from "../sizes.js";
 import { Life, META } from "./life.js";
 import { Readers } from "./readers.js";
@@ -34,15 +37,16 @@ export class Member {
     try {
       while (this.#life.slot < SLOTS && scene.failure === null) {
         await this.#life.execute();
+        trace?.(`store ${basename(this.#directory)} has executed slot ${this.#life.slot}`);
         if (scene.oneIn(commitEvery)) this.#beginCommit();
         if (scene.oneIn(10)) this.#beginRead();
         if (scene.oneIn(10)) this.#life.machine.scrub(() => scene.oneIn(20));
-        if (scene.oneIn(30)) this.#beginDefragmenting();
+        if (scene.oneIn(30) && injects("a defragmentation")) this.#beginDefragmenting();
         if (scene.oneIn(3)) await scene.pause();
         // Otherwise the commands would be over before lmdb has written much.
         if (scene.oneIn(20)) await this.#commit;
-        if (scene.oneIn(25)) await this.#install(peer);
-        if (scene.oneIn(100)) await this.#reopen();
+        if (scene.oneIn(25) && injects("an install")) await this.#install(peer);
+        if (scene.oneIn(100) && injects("a restart")) await this.#reopen();
       }
       if (scene.failure === null) await this.#reopen();
     } finally {

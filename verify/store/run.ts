@@ -28,5 +28,5 @@ export async function runStores(seed: number): Promise<Outcome> {
   } finally {
     await rm(folder, { recursive: true });
   }
-  return scene;
+  return { failure: scene.failure, reached: scene.reached };
 }

@@ -1,6 +1,8 @@
 // What the parts of a run share: the log, the work that is going on, and how long each pause lasts.
+
 import { setTimeout as sleep, setImmediate as turn } from "node:timers/promises";
 import type { Random } from "../../src/base/random.js";
+import { trace } from "../search/current-run.js";
 import type { Commands } from "./commands.js";
 
 /** The length of a run. */
@@ -61,6 +63,7 @@ export class Scene {
 
   /** Lets `task` run beside everything else. What it returns never rejects. */
   begin(what: string, task: Promise<unknown>): Promise<void> {
+    trace?.(`begins: ${what}`);
     const ended = task
       .then(
         () => {},

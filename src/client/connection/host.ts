@@ -1,5 +1,5 @@
 // What a client gets from the machine on which it runs. Apart from this, it reads no clock, keeps no timer, draws no
-// random number and opens no socket, so `npm run sim:client` runs the client that we ship.
+// random number and opens no socket, so `npm run sim -- client` runs the client that we ship.
 import type { Socket } from "node:net";
 import type { Clock, Timers } from "../../base/clock.js";
 import type { ChannelOptions, GrpcChannel } from "../../transport/sockets/grpc-channel.js";

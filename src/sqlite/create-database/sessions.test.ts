@@ -1,4 +1,4 @@
-// Sessions on a simulated cluster: what `sim:sqlite` does not draw, and what each limit and refusal says.
+// Sessions on a simulated cluster: what the search `sqlite` does not draw, and what each limit and refusal says.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Topic } from "../../library/replica/calls/questions.js";

@@ -1,5 +1,5 @@
 // Releases whose migrations were merged, edited, renamed or batched, and commands that come before their version.
-// `npm run sim:sqlite` combines many more.
+// `npm run sim -- sqlite` combines many more.
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join } from "node:path";

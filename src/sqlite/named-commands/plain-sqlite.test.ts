@@ -1,4 +1,4 @@
-// What SQLite alone would do, and what must not stop a replica. `npm run sim:sqlite` generates many more cases.
+// What SQLite alone would do, and what must not stop a replica. `npm run sim -- sqlite` generates many more cases.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { cpSync, readdirSync, statSync } from "node:fs";

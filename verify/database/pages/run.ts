@@ -1,5 +1,6 @@
 // One run of the pages without SQL: writers that take no lock, slow readers and backups on all replicas, under all
 // faults. The model is one array of bytes for each id.
+
 import assert from "node:assert/strict";
 import { isNoSpace } from "../../../src/base/no-space.js";
 import {
@@ -17,6 +18,7 @@ import { isRetired, readShared } from "../../../src/database/pages/state/shared-
 import { StateClosed, StateCorrupt } from "../../../src/library/machine/machine.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
+import { trace } from "../../search/current-run.js";
 import { Dice } from "../../server/world/dice.js";
 import { FAULT_SITUATIONS, Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import {
@@ -175,6 +177,7 @@ export class PagesRun {
     };
     const isFull = life.replica.lackOfSpace !== null;
     const outcome = await life.pages.commit({ changes, id, tables: null, nextPiece, signal: gone.signal });
+    trace?.(`replica ${life.id} commits ${id} on ${overlay.base.id}: ${outcome.kind}`);
     this.#outcomes.set(id, outcome.kind);
     if (outcome.kind === "refused" && outcome.error !== gone.signal.reason) throw outcome.error;
     if (outcome.kind === "unknown") this.#reach("the outcome of a commit is unknown");

@@ -3,6 +3,7 @@
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
 import { Failure, TestClient } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import { sqlErrorOf } from "../../../src/sqlite/shared/queries/replica-errors.js";
+import { trace } from "../../search/current-run.js";
 import { isSqlError, marked } from "./history.js";
 import { LastingStream } from "./lasting-stream.js";
 import { DONE, failed, resultOf } from "./native.js";
@@ -95,6 +96,7 @@ export class Client {
       const sql = literals[i]!;
       const result =
         outcome instanceof Failure ? failed(outcome) : resultOf(sql, outcome.rows, outcome.changes);
+      trace?.(`client ${this.#number}, in a batch: ${sql}: ${result}`);
       transaction.seen.push({ sql, method: "execute", result });
     }
     if (last instanceof Failure) return false;
@@ -108,6 +110,7 @@ export class Client {
     const statements = drawn.map(({ literal }) => literal);
     const sql = statements.map((each) => `${each} ${marked(this.#number, "")}`).join(";");
     const failure = await client.script(sql).then(() => null, asFailure);
+    trace?.(`client ${this.#number}: ${sql}: ${failure?.message ?? DONE}`);
     if (failure === null || isSqlError(failure.code))
       transaction.seen.push({ sql, method: "script", result: failure === null ? DONE : failed(failure) });
     else {

@@ -1,5 +1,6 @@
 // One run of `openDatabase`: clients on all replicas, first undisturbed, then under all faults, and undisturbed again.
 // Afterwards native SQLite checks what they have seen, and the file of each replica.
+
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { Topic } from "../../../src/library/replica/calls/questions.js";
 import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { injects } from "../../search/current-run.js";
 import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
 import { Client, statementsIn } from "./client.js";
 import { NativeConnection } from "./native.js";
@@ -89,7 +91,7 @@ async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void
   const disturb = async (): Promise<void> => {
     for (let i = 0; i < FAULTS; i += 1) {
       await world.sleep(dice.below(300));
-      if (dice.chance(0.3)) await harass(stage);
+      if (dice.chance(0.3) && injects("workers die, and the lock is lost")) await harass(stage);
       await (stage.statements.areSmall && dice.chance(0.4) ? faults.delayCommits() : faults.some());
     }
     isOver = true;

@@ -1,4 +1,4 @@
-// What a campaign of `sim:database` must come across, or it has not tried what it claims to.
+// What a campaign of the search `database` must come across, or it has not tried what it claims to.
 import { FAULT_SITUATIONS } from "../faults.js";
 import { MACHINE_SITUATIONS } from "../machine-checks.js";
 

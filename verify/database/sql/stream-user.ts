@@ -1,7 +1,9 @@
 // Uses one stream as a program uses a connection: it keeps settings and temporary tables, and goes on after errors.
+
 import assert from "node:assert/strict";
 import { REBUILD_PAUSE_MS } from "../../../src/database/sessions/table-rebuild.js";
 import { Failure, type Query, type Rows } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import { trace } from "../../search/current-run.js";
 import { isSqlError, marked, type Transaction } from "./history.js";
 import { failed, resultOf } from "./native.js";
 import { CRASHED, GONE, type Stage, TIMEOUTS } from "./stage.js";
@@ -153,17 +155,15 @@ export class StreamUser {
   /** Resolves with whether it has succeeded. */
   async #execute(transaction: Transaction, { sql, args, literal }: Drawn): Promise<boolean> {
     const outcome = await this.#stream.execute({ sql: marked(this.#client, sql), args }).catch(asFailure);
+    const result = outcome instanceof Failure ? failed(outcome) : resultOf(literal, outcome.rows, outcome.changes);
+    trace?.(`client ${this.#client}: ${literal}: ${result}`);
     if (!(outcome instanceof Failure)) {
-      transaction.seen.push({
-        sql: literal,
-        method: "execute",
-        result: resultOf(literal, outcome.rows, outcome.changes),
-      });
+      transaction.seen.push({ sql: literal, method: "execute", result });
       this.#hasWritten ||= outcome.changes > 0;
       return true;
     }
     if (isSqlError(outcome.code))
-      transaction.seen.push({ sql: literal, method: "execute", result: failed(outcome) });
+      transaction.seen.push({ sql: literal, method: "execute", result });
     else {
       this.#stage.excuse(outcome, literal);
       transaction.lost = { statements: [literal], code: outcome.code, isUndone: saysUndone(outcome) };

@@ -1,7 +1,9 @@
-// Runs must be repeatable, even with the real files of a backup. `npm run sim:shards` has the campaign.
+// Runs must be repeatable, even with the real files of a backup. `npm run sim -- shards` has the campaign.
+
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { test } from "node:test";
+import { traceOf } from "../../search/current-run.js";
 import { SimDisk } from "../../sim/world/disk.js";
 import { Database } from "../database.js";
 import { Release } from "../program.js";
@@ -10,17 +12,14 @@ import { runShards } from "./run.js";
 import { ShardCluster } from "./shard-cluster.js";
 
 test("a seed gives the same run every time", async () => {
-  const traces: string[][] = [[], []];
-  for (const trace of traces) assert.ifError((await runShards(10, (line) => trace.push(line))).failure);
-  assert.deepEqual(traces[0], traces[1]);
+  assert.deepEqual(await traceOf(() => runShards(10)), await traceOf(() => runShards(10)));
 });
 
 test("a copy that has started twice with an empty folder is replaced", async (t) => {
-  const trace: string[] = [];
-  const cluster = new ShardCluster(2, (line) => trace.push(line));
+  const cluster = new ShardCluster(2);
   t.after(() => rm(cluster.workDir, { recursive: true }));
   const { site, time } = cluster;
-  const { failure } = await runIn(cluster, async () => {
+  const scenario = async (): Promise<void> => {
     assert.equal(cluster.copies, 3);
     for (let i = 0; i < site.settings.size; i += 1) cluster.add(Release.first);
     cluster.supervise().catch(site.log.fail);
@@ -36,7 +35,7 @@ test("a copy that has started twice with an empty folder is replaced", async (t)
       () => "the second folder stays",
     );
     await cluster.whole();
-  });
-  assert.ifError(failure);
+  };
+  const trace = await traceOf(() => runIn(cluster, scenario));
   assert.match(trace.join("\n"), /shard 0: deleting .* so it can never vote/);
 });

@@ -1,7 +1,9 @@
 // One seeded run with shards: as with one group, while nodes come and go. After the faults, every shard must have all
 // its copies again, evenly placed. If the run has made a backup, a second cluster may start from that.
+
 import { rm } from "node:fs/promises";
 import { SINCE } from "../../../src/base/protocol-versions.js";
+import { trace } from "../../search/current-run.js";
 import { Callers } from "../callers.js";
 import { developCarelessly } from "../careless/developer.js";
 import { Causes } from "../causes.js";
@@ -20,15 +22,15 @@ import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeWithMov
 import { checkWreck, takeWreck } from "./stopped-nodes.js";
 import { tryAtRest } from "./trials.js";
 
-export async function runShards(seed: number, trace?: (line: string) => void): Promise<Outcome> {
-  const cluster = new ShardCluster(seed, trace);
+export async function runShards(seed: number): Promise<Outcome> {
+  const cluster = new ShardCluster(seed);
   const { heritage, ...first } = await runCluster(cluster, null);
   const { dice } = cluster.site;
   // A node with one shard is not of this search.
   if (heritage === null || [1, cluster.shards].includes(heritage.backup.parts.length)) return first;
   if (first.failure !== null || dice.chance(0.3)) return first;
   trace?.("a new cluster starts from the backup");
-  const second = await runCluster(new ShardCluster(dice.below(2 ** 32), trace, heritage.backup), heritage);
+  const second = await runCluster(new ShardCluster(dice.below(2 ** 32), heritage.backup), heritage);
   return { failure: second.failure, reached: new Set([...first.reached, ...second.reached]) };
 }
 

@@ -46,8 +46,8 @@ export class ShardCluster extends Cluster {
   /** What its first nodes start from. */
   readonly backup: SplitBackup | null;
 
-  constructor(seed: number, trace?: (line: string) => void, backup: SplitBackup | null = null) {
-    super(seed, trace, (dice) => ({ ...drawSettings(dice), ...(backup && RESTORED) }));
+  constructor(seed: number, backup: SplitBackup | null = null) {
+    super(seed, (dice) => ({ ...drawSettings(dice), ...(backup && RESTORED) }));
     this.backup = backup;
     const { dice, settings } = this.site;
     this.shards = backup?.parts.length ?? dice.pick([2, 2, 3, 3, 4, 6]);

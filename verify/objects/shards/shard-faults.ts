@@ -1,7 +1,9 @@
 // What happens to a cluster with shards, besides the faults of every cluster of objects.
+
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../../src/library/replica/members/member-error.js";
 import { readIdentity } from "../../../src/library/wal/identity.js";
+import { injects } from "../../search/current-run.js";
 import { admit, FAULTS_MS, upgradeFirst, upgradeSynod } from "../faults.js";
 import { dropReservationsOfGone, forgetVolumes, joinWithWrongOptions, replaceInTurn } from "./operator.js";
 import { MOST_NODES, type ShardCluster } from "./shard-cluster.js";
@@ -15,6 +17,7 @@ export async function injectShardFault(cluster: ShardCluster): Promise<void> {
   const ms = dice.below(3000);
   const copy = machine.copyOf(dice.below(cluster.shards));
   const kind = dice.weighted({ placement: 2, noise: 2, blink: 2, disk: 2, absence: 1, full: 2 });
+  if (!injects(kind)) return;
   machine.tell(`* fault: ${kind} for ${ms} ms`);
   if (kind === "placement") {
     if (cluster.placement?.moves.length)

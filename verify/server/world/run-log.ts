@@ -1,7 +1,9 @@
 // The virtual time of a run, and what the run has found: its first violation, and the situations that it has reached.
+
 import { sleep } from "../../../src/base/wait.js";
 import { EventQueue } from "../../../src/testing/virtual/event-queue.js";
 import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import { trace } from "../../search/current-run.js";
 import type { Situation } from "../situations.js";
 
 /** More events than this in a millisecond are an endless loop. */
@@ -15,13 +17,11 @@ export class RunLog {
   /** True time, for everything but the members. */
   readonly time: ProcessLife;
   readonly reached = new Set<Situation>();
-  readonly #trace: ((line: string) => void) | undefined;
   violation: string | null = null;
 
-  constructor(trace?: (line: string) => void, queue = new EventQueue()) {
+  constructor(queue = new EventQueue()) {
     this.queue = queue;
     this.time = new ProcessLife(queue);
-    this.#trace = trace;
   }
 
   get now(): number {
@@ -52,7 +52,7 @@ export class RunLog {
   };
 
   tell(who: string, text: string): void {
-    this.#trace?.(`${this.now.toFixed(1).padStart(9)} ${who} ${text}`);
+    trace?.(`${this.now.toFixed(1).padStart(9)} ${who} ${text}`);
   }
 
   /** Lets time pass until `scenario` is over or something is violated. Promises run after every event. */

@@ -1,12 +1,13 @@
 // The columns of a trace.
+import { directed } from "../../search/current-run.js";
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { tellLines } from "./trace-lines.js";
 
-test("replicas that join later have columns of their own", (t) => {
-  const log = t.mock.method(console, "log", () => {});
-  const tell = tellLines(3);
-  for (const id of [1, 3, 5]) tell(1500, id, "x");
-  const columns = log.mock.calls.map(({ arguments: [line] }) => line.indexOf("x"));
+test("replicas that join later have columns of their own", async () => {
+  const columns: number[] = [];
+  await directed({ trace: (line) => columns.push(line.indexOf("x")) }, async () => {
+    for (const id of [1, 3, 5]) tellLines(3)(1500, id, "x");
+  });
   assert.deepEqual(columns, [11, 11 + 2 * 26, 11 + 4 * 26]);
 });

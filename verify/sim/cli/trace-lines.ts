@@ -1,4 +1,5 @@
-// Prints the trace of a run: one line per event, in a column for each replica.
+// Lays out the trace of a run: one line per event, in a column for each replica.
+import { trace } from "../../search/current-run.js";
 import type { TraceSink } from "../world/world.js";
 
 const COLUMN = 26;
@@ -9,12 +10,12 @@ export function tellLines(replicas: number): TraceSink {
     const shown = Array.from(text, (character) => (character < " " ? "." : character)).join("");
     const time = (at / 1000).toFixed(6).padStart(10);
     if (id === 0) {
-      console.log(`${time} ${"-".repeat(8)} ${shown}`);
+      trace?.(`${time} ${"-".repeat(8)} ${shown}`);
       return;
     }
     const before = "|".padEnd(COLUMN).repeat(id - 1);
     const after = "|".padEnd(COLUMN).repeat(Math.max(0, replicas - id));
     const isShort = shown.length < COLUMN;
-    console.log(`${time} ${before}${isShort ? shown.padEnd(COLUMN) + after.trimEnd() : shown}`);
+    trace?.(`${time} ${before}${isShort ? shown.padEnd(COLUMN) + after.trimEnd() : shown}`);
   };
 }

@@ -1,4 +1,5 @@
 // What programs do with the database, careless ones included. Each notes in the history what it is told.
+
 import assert from "node:assert/strict";
 import {
   CRASHED,
@@ -14,6 +15,7 @@ import {
   type TestStream,
 } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import type { StoredValue } from "../../../src/sqlite/shared/native/connection.js";
+import { trace } from "../../search/current-run.js";
 import type { Dice } from "../../server/world/dice.js";
 import type { Schema } from "../schema.js";
 import { drawStatement, literalOf, type Statement, textOf } from "../steps.js";
@@ -235,6 +237,7 @@ export class Clients {
       if (outcome.code === "SQLITE_AUTH" && isPremature(statement, attempt)) return;
       this.#checkCalm(outcome);
       const seen = OF_CLUSTER.includes(outcome.code) ? null : `failed: ${outcome.message}`;
+      trace?.(`transaction ${attempt.number}: ${statement.literal}: ${outcome.message}`);
       attempt.observed.push({ statement, seen });
       return;
     }
@@ -249,6 +252,7 @@ export class Clients {
       ofMoment === undefined
         ? statement.literal
         : statement.literal.replace(ofMoment, literalOf(outcome.rows[0]![0]!));
+    trace?.(`transaction ${attempt.number}: ${literal}: ${seen}`);
     attempt.observed.push({ statement: { ...statement, literal }, seen });
   }
 

@@ -1,5 +1,6 @@
 // One run of `createDatabase`: clients with open transactions on all replicas, first undisturbed, and then while
 // replicas crash or are cut off and the write lock gets lost. `history.ts` checks what they have seen.
+
 import assert from "node:assert/strict";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { Topic } from "../../../src/library/replica/calls/questions.js";
@@ -7,6 +8,7 @@ import { DatabaseCluster, olderDriver } from "../../../src/sqlite/create-databas
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
 import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
+import { injects, trace } from "../../search/current-run.js";
 import { Dice } from "../../server/world/dice.js";
 import { Schema } from "../schema.js";
 import { Clients, type Stage } from "./clients.js";
@@ -133,6 +135,7 @@ export class SessionsRun implements Stage {
 
   #someFault(): Promise<void> {
     const { dice } = this;
+    if (!injects("the loss of a lock, a link or a replica")) return Promise.resolve();
     if (dice.chance(0.25)) return this.#loseLocks();
     if (dice.chance(0.2)) return this.#deposeHolder();
     return dice.chance(0.2) ? this.#cutAtCommit() : this.#fault();
@@ -192,6 +195,7 @@ export class SessionsRun implements Stage {
     const id = dice.chance(0.4) ? world.leader || 1 : dice.pick(IDS);
     const others = IDS.filter((other) => other !== id);
     const kind = dice.weighted({ crash: 3, close: 1, cut: 4 });
+    trace?.(`replica ${id}: ${kind}`);
     if (kind === "cut") cluster.cut([[id], others]);
     else if (kind === "crash") world.crash(id);
     else {

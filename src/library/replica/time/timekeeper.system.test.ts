@@ -1,4 +1,4 @@
-// The time and the random numbers that commands get. `npm run sim:deploys` tries wrong clocks together with faults.
+// The time and the random numbers that commands get. `npm run sim -- deploys` tries wrong clocks together with faults.
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

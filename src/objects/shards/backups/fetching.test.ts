@@ -1,4 +1,4 @@
-// Backups of one instant, on real nodes. `npm run sim:shards` takes them under faults.
+// Backups of one instant, on real nodes. `npm run sim -- shards` takes them under faults.
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";

@@ -7,7 +7,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "./main.js");
 
@@ -38,8 +38,7 @@ async function stopped(signal: "SIGKILL" | "SIGINT", file: string, ...args: stri
   return { status: await ended, out, err: "" };
 }
 
-const COUNTS =
-  /^(?:operations|minimum per seed|longest|faults|reached|least often reached).*$|^events: \d+|^\d+ passed.*$/gm;
+const COUNTS = /^(?:operations|virtual|events|faults|reached| +\d).*$|^\d+ passed.*$/gm;
 
 test("a campaign that was killed can continue, and ends as if it had not been interrupted", async () => {
   const file = join(scratchFolder(), "campaign.json");
@@ -79,6 +78,7 @@ test("the saved state of other seeds or other code, or an invalid one, is refuse
   };
   assert.match(refused("--seeds", "1-2"), /^Error: .* is the state of seeds 1-1, not of seeds 1-2\n$/);
   assert.match(refused("--hours", "1"), /is the state of seeds 1-1, not of a campaign limited by time/);
+  assert.match(refused("leases", "--seeds", "1-1"), /is the state of the search cluster, not of leases/);
   const text = readFileSync(file, "utf8");
   const build = (JSON.parse(text) as { build: string }).build;
   writeFileSync(file, text.replace(build, "0000000000000000"));

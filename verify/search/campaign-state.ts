@@ -4,11 +4,13 @@ import { createHash } from "node:crypto";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { CommandFailed } from "../../../src/cli/failures.js";
+import { CommandFailed } from "../../src/cli/failures.js";
 import { noSums, type Sums } from "./campaign-sums.js";
 import { writeText } from "./write-text.js";
 
 export interface CampaignState {
+  /** The name of the search. */
+  readonly name: string;
   readonly build: string;
   readonly first: number;
   /** Null: the campaign is limited by time instead. */
@@ -17,24 +19,14 @@ export interface CampaignState {
   next: number;
   open: number[];
   readonly sums: Sums;
-  /** Its runs have leader leases. */
-  readonly leases?: true;
 }
 
 /** The folders whose code a run executes. */
-const FOLDERS = [
-  "src/base",
-  "src/paxos",
-  "src/library",
-  "src/server/kv",
-  "src/testing/virtual",
-  "src/transport/proto",
-  "verify/sim",
-];
+const FOLDERS = ["src", "verify"];
 
 /** Returns a hash of the compiled code. */
 export function buildOf(): string {
-  const root = fileURLToPath(new URL("../../../", import.meta.url));
+  const root = fileURLToPath(new URL("../../", import.meta.url));
   const hash = createHash("sha256");
   for (const folder of FOLDERS) {
     const names = readdirSync(join(root, folder), { recursive: true, encoding: "utf8" });
@@ -45,8 +37,8 @@ export function buildOf(): string {
   return hash.digest("hex").slice(0, 16);
 }
 
-export function newState(first: number, last: number | null): CampaignState {
-  return { build: buildOf(), first, last, next: first, open: [], sums: noSums() };
+export function newState(name: string, first: number, last: number | null): CampaignState {
+  return { name, build: buildOf(), first, last, next: first, open: [], sums: noSums() };
 }
 
 export function writeState(path: string, state: CampaignState): void {
@@ -55,11 +47,17 @@ export function writeState(path: string, state: CampaignState): void {
 
 /**
  * Reads the state, or returns null if there is no such file. Throws `CommandFailed` if the file is invalid, or belongs
- * to other seeds or other code.
+ * to another search, other seeds or other code.
  */
-export function readState(path: string, seeds: readonly [number, number] | null): CampaignState | null {
+export function readState(
+  path: string,
+  search: string,
+  seeds: readonly [number, number] | null,
+): CampaignState | null {
   if (!existsSync(path)) return null;
   const state = parse(path);
+  if (state.name !== search)
+    throw new CommandFailed(`${path} is the state of the search ${state.name}, not of ${search}`);
   const name = (first: number, last: number | null) => `seeds ${first}-${last ?? ""}`;
   const isOther = seeds === null ? state.last !== null : state.first !== seeds[0] || state.last !== seeds[1];
   if (isOther) {
@@ -81,7 +79,7 @@ function parse(path: string): CampaignState {
   } catch (error) {
     throw new CommandFailed(`cannot read the state of the campaign: ${path}: ${(error as Error).message}`);
   }
-  if (!isLike(state, newState(0, 0))) throw new CommandFailed(`${path} is not the state of a campaign`);
+  if (!isLike(state, newState("", 0, 0))) throw new CommandFailed(`${path} is not the state of a campaign`);
   return state as CampaignState;
 }
 

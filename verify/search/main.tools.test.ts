@@ -7,8 +7,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
-import { start } from "../../../test/support/process.js";
-import { scratchFolder } from "../../../test/support/scratch-folder.js";
+import { start } from "../../test/support/process.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "./main.js");
 
@@ -99,17 +99,19 @@ test("a range of seeds ends with totals", () => {
 
 test("wrong usage has exit status 2, one sentence and the usage line", () => {
   const cases: [string[], RegExp][] = [
-    [[], /use exactly one of --seed N/],
+    [[], /name a search or a suite/],
+    [["shard"], /there is no search shard: use cluster, /],
+    [["pages", "--scenario", "x"], /pages has no --scenario/],
     [["--seed", "x"], /not a whole number/],
     [["--seeds", "5-1"], /not a range of seeds/],
-    [["--seed", "1", "--seeds", "1-2"], /use exactly one of/],
-    [["--seeds", "1-2", "--trace"], /use exactly one of/],
-    [["--seeds", "1-2", "--shrink"], /use exactly one of/],
-    [["--seed", "1", "--scenario", "x"], /use exactly one of/],
+    [["--seed", "1", "--seeds", "1-2"], /use only one of/],
+    [["--seeds", "1-2", "--trace"], /--trace needs --seed or/],
+    [["--seeds", "1-2", "--shrink"], /--shrink needs --seed or/],
+    [["--seed", "1", "--scenario", "x"], /use only one of/],
     [["--hours", "0"], /above 0/],
     [["--hours", "1e400"], /at most 10000/],
     [["--seeds", "1-2", "--workers", "0"], /must be at least 1/],
-    [["--seed", "1", "--state"], /use exactly one of/],
+    [["--seed", "1", "--state"], /--state needs --seeds or/],
     [["--colour"], /unknown option '--colour'/],
   ];
   for (const [args, sentence] of cases) {

@@ -1,0 +1,14 @@
+// The search `pages`: the replicated file of `openDatabase`, without SQL, against an array of bytes.
+
+import type { Search } from "../../search/search.js";
+import { PAGE_SITUATIONS, PagesRun } from "./run.js";
+
+export const search: Search = {
+  situations: PAGE_SITUATIONS,
+  fullCampaign: 100,
+  async run(seed) {
+    const run = new PagesRun(seed);
+    await run.run();
+    return { failure: null, reached: run.reached };
+  },
+};

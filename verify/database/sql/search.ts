@@ -1,0 +1,16 @@
+// The search `database`: compares `openDatabase` on a simulated cluster with native SQLite.
+
+import type { Search } from "../../search/search.js";
+import { run } from "./run.js";
+import { SQL_SITUATIONS } from "./situations.js";
+import { Stage } from "./stage.js";
+
+export const search: Search = {
+  situations: SQL_SITUATIONS,
+  fullCampaign: 100,
+  async run(seed) {
+    const stage = new Stage(seed);
+    await run(stage);
+    return { failure: null, reached: stage.reached };
+  },
+};

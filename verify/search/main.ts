@@ -1,0 +1,71 @@
+// `npm run sim -- NAME`: the runner of all searches in `searches.ts`. Exit status: 0 if all runs passed, 1 if one
+// failed (with the command that replays it), 2 for wrong usage.
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { CommanderError } from "commander";
+import { CommandFailed } from "../../src/cli/failures.js";
+import { ROOT } from "../../test/support/checkout.js";
+import { Campaign } from "./campaign.js";
+import { HAS_SQLITE } from "./has-sqlite.js";
+import { readOptions, USAGE } from "./options.js";
+import { runsOf, SEARCHES, seeded } from "./searches.js";
+import { runOne } from "./single-run.js";
+
+const PROGRAM = fileURLToPath(import.meta.url);
+const STOPS = ["SIGINT", "SIGTERM"] as const;
+
+/** Returns the exit status. */
+async function main(args: readonly string[]): Promise<number> {
+  const options = readOptions(args);
+  const { name, suite, seed, scenario, check } = options;
+  if (suite !== undefined) return runSuite(runsOf(suite, options.time), options.list === true);
+  if (check !== undefined) return (await import("../sim/cli/check-file.js")).checkFile(check);
+  if (options.show) return (await import("../sim/cli/show-seed.js")).showSeed(seed!).then(() => 0);
+  const { needsSqlite, load } = seeded(name);
+  if (needsSqlite && !HAS_SQLITE) return runNode([join(ROOT, "scripts/with-sqlite.js"), PROGRAM, ...args]);
+  const search = await load(options);
+  const isSingle = seed !== undefined || scenario !== undefined;
+  return isSingle ? runOne(search, options) : new Campaign(search, options).run();
+}
+
+/** Stops at the first search that fails. */
+async function runSuite(runs: readonly string[], onlyLists: boolean): Promise<number> {
+  for (const run of runs) {
+    console.log(onlyLists ? run : `\n== npm run sim -- ${run}`);
+    const status = onlyLists ? 0 : await runNode([PROGRAM, ...run.split(" ")]);
+    if (status !== 0) return status;
+  }
+  return 0;
+}
+
+async function runNode(args: readonly string[]): Promise<number> {
+  const child = spawn(process.execPath, args, { stdio: "inherit" });
+  const passOn = (signal: NodeJS.Signals): void => void child.kill(signal);
+  for (const signal of STOPS) process.on(signal, passOn);
+  const [status] = (await once(child, "exit")) as [number | null];
+  for (const signal of STOPS) process.off(signal, passOn);
+  return status ?? 1;
+}
+
+function statusFor(error: unknown): number {
+  if (error instanceof CommandFailed) {
+    console.error(`Error: ${error.message}`);
+    return 1;
+  }
+  if (!(error instanceof CommanderError)) throw error;
+  if (error.exitCode === 0) return 0;
+  console.error(`Error: ${error.message.replace(/^error: /, "")}\nUsage: npm run sim -- ${USAGE}`);
+  return 2;
+}
+
+// The reader of a pipe may close it early (`--trace | head`), and then there is nothing left to do.
+process.stdout.on("error", (error: NodeJS.ErrnoException) => process.exit(error.code === "EPIPE" ? 0 : 1));
+
+const named = SEARCHES.get(process.argv[2] ?? "");
+if (named !== undefined && "program" in named) {
+  // It reads the other arguments, and sets the exit status.
+  process.argv.splice(2, 1);
+  await import(named.program);
+} else process.exitCode = await main(process.argv.slice(2)).catch(statusFor);

@@ -1,0 +1,204 @@
+// The table of all searches, with what each suite runs of them. `npm run check`, `npm run test:search`, CI and the
+// nightly run have no lists of their own.
+import type { ScenarioFiles } from "../sim/cli/search.js";
+import type { Search } from "./search.js";
+
+/** Whoever starts a suite provides the Node.js or the driver that its name asks for. */
+export const SUITES = [
+  "check",
+  "ci",
+  "ci-node22",
+  "ci-better-sqlite3",
+  "nightly",
+  "nightly-better-sqlite3",
+] as const;
+export type Suite = (typeof SUITES)[number];
+
+interface Listing {
+  readonly what: string;
+  /** The options of each run in a suite. */
+  readonly suites: Partial<Record<Suite, readonly string[]>>;
+  /** It needs `node:sqlite`, or the folder of another driver in TEST_SQLITE_DRIVER. */
+  readonly needsSqlite?: true;
+  /** It has real processes or threads, so CI must not starve it, and a seed may not repeat a failure. */
+  readonly usesRealTime?: true;
+}
+
+interface Seeded extends Listing {
+  readonly hasScenarios?: true;
+  /** Only on demand, since a search may need a driver that this Node.js lacks. */
+  load(files?: ScenarioFiles): Promise<Search>;
+}
+
+/** It does not consist of independent seeds, and so has options of its own. */
+interface Program extends Listing {
+  readonly program: string;
+}
+
+/** SEED=N repeats a night. */
+const TONIGHT = Number(process.env.SEED ?? Math.floor(Date.now() / 1000));
+
+function newSeeds(count: number): string {
+  const first = TONIGHT % 100_000_000;
+  return `--seeds ${first}-${first + count}`;
+}
+
+const SEEDED = {
+  cluster: {
+    what: "the protocol, the log and the store on five replicas, under all faults",
+    load: async (files) => (await import("../sim/cli/search.js")).clusterSearch({ ...files, leases: false }),
+    hasScenarios: true,
+    suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-400"], nightly: ["--hours 1"] },
+  },
+  leases: {
+    what: "the same with leader leases, and clocks that drift up to the bound",
+    load: async (files) => (await import("../sim/cli/search.js")).clusterSearch({ ...files, leases: true }),
+    hasScenarios: true,
+    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-30"], nightly: ["--hours 0.5"] },
+  },
+  server: {
+    what: "the whole member of the etcd server, with features drawn at random",
+    load: async () => (await import("../server/search.js")).search,
+    suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-300"], nightly: [newSeeds(5000)] },
+  },
+  client: {
+    what: "synod/client against that server",
+    load: async () => (await import("../client/search.js")).search,
+    suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-80"], nightly: [newSeeds(2000)] },
+  },
+  deploys: {
+    what: "a jsonMachine with edited commands and wrong clocks",
+    load: async () => (await import("../deploys/search.js")).search,
+    suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-300"], nightly: [newSeeds(3000)] },
+  },
+  store: {
+    what: "the server's store on real lmdb, against a model",
+    load: async () => (await import("../store/search.js")).search,
+    usesRealTime: true,
+    suites: { check: ["--seeds 1-100"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
+  },
+  "store-crashes": {
+    what: "a power failure before each sync of a defragmentation",
+    load: async () => (await import("../crash-states/store/search.js")).search,
+    usesRealTime: true,
+    suites: { ci: ["--seeds 1-2"], nightly: [newSeeds(50)] },
+  },
+  database: {
+    what: "openDatabase against native SQLite",
+    load: async () => (await import("../database/sql/search.js")).search,
+    needsSqlite: true,
+    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-20"], nightly: [newSeeds(1000)] },
+  },
+  pages: {
+    what: "its replicated file against an array of bytes",
+    load: async () => (await import("../database/pages/search.js")).search,
+    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-20"], nightly: [newSeeds(1000)] },
+  },
+  sqlite: {
+    what: "named commands and createDatabase against plain SQLite",
+    load: async () => (await import("../sqlite/search.js")).search,
+    needsSqlite: true,
+    suites: {
+      check: ["--seeds 1-10"],
+      ci: ["--seeds 1-100"],
+      "ci-node22": ["--seeds 101-130"],
+      "ci-better-sqlite3": ["--seeds 131-160"],
+      nightly: [newSeeds(2000)],
+      "nightly-better-sqlite3": [newSeeds(500)],
+    },
+  },
+  sessions: {
+    what: "only the part of sqlite that has createDatabase",
+    load: async () => (await import("../sqlite/sessions/search.js")).search,
+    needsSqlite: true,
+    suites: {},
+  },
+  objects: {
+    what: "objects against a model",
+    load: async () => (await import("../objects/search.js")).search,
+    needsSqlite: true,
+    suites: {
+      check: ["--seeds 1-10"],
+      ci: ["--seeds 1-100"],
+      nightly: [newSeeds(2000)],
+      "nightly-better-sqlite3": [newSeeds(500)],
+    },
+  },
+  shards: {
+    what: "the same with shards, on nodes that come and go",
+    load: async () => (await import("../objects/shards/search.js")).search,
+    needsSqlite: true,
+    suites: {
+      check: ["--seeds 1-5"],
+      ci: ["--seeds 1-100"],
+      nightly: [newSeeds(1000)],
+      "nightly-better-sqlite3": [newSeeds(250)],
+    },
+  },
+  packs: {
+    what: "the database of objects against a map",
+    load: async () => (await import("../packs/search.js")).search,
+    needsSqlite: true,
+    suites: {
+      check: ["--seeds 1-10"],
+      ci: ["--seeds 1-100"],
+      nightly: [newSeeds(2000)],
+      "nightly-better-sqlite3": [newSeeds(500)],
+    },
+  },
+} satisfies Record<string, Seeded>;
+
+const PROGRAMS = {
+  "crash-states": {
+    what: "recovery from each state that a power failure may leave",
+    program: "../crash-states/main.js",
+    suites: { check: ["--states 1000"], ci: ["--states 6000"], nightly: [`--seed ${TONIGHT}`, "--planted"] },
+  },
+  chaos: {
+    what: "real processes that are killed on a faulty disk",
+    program: "../chaos/main.js",
+    usesRealTime: true,
+    suites: {
+      ci: ["--cycles 60 --seed 1"],
+      nightly: [`--seed ${TONIGHT}`, `--seed ${TONIGHT} --small-log --quick-scrub`],
+    },
+  },
+  bitflips: {
+    what: "flipped bits in the stores of a running cluster",
+    program: "../bitflips/main.js",
+    usesRealTime: true,
+    suites: { nightly: ["--flips 1000"] },
+  },
+  fuzz: {
+    what: "generated and damaged input for the client and peer ports",
+    program: "../fuzz/main.js",
+    usesRealTime: true,
+    suites: { nightly: [`--seed ${TONIGHT} --seconds 600`, `--seed ${TONIGHT} --planted`] },
+  },
+  grid: {
+    what: "damage to logs and snapshots in all combinations",
+    program: "../grid/main.js",
+    suites: { nightly: [""] },
+  },
+} satisfies Record<string, Program>;
+
+export type SeededName = keyof typeof SEEDED;
+
+export const SEARCHES: ReadonlyMap<string, Seeded | Program> = new Map(
+  Object.entries({ ...SEEDED, ...PROGRAMS }),
+);
+
+export function isSeeded(name: string): name is SeededName {
+  return Object.hasOwn(SEEDED, name);
+}
+
+export function seeded(name: SeededName): Seeded {
+  return SEEDED[name];
+}
+
+/** The arguments of `npm run sim` for each run of a suite. `time` keeps only the searches with that kind of time. */
+export function runsOf(suite: Suite, time?: "real" | "virtual"): string[] {
+  return [...SEARCHES]
+    .filter(([, { usesRealTime }]) => time === undefined || time === (usesRealTime ? "real" : "virtual"))
+    .flatMap(([name, { suites }]) => (suites[suite] ?? []).map((options) => `${name} ${options}`.trim()));
+}
