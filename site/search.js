@@ -1,5 +1,25 @@
 // How the search splits and ranks. VitePress sends these functions to the browser as text, so they use nothing outside.
 
+/**
+ * The terms under which a word is indexed and looked up: none for the words that any question has, and otherwise its
+ * stem. A result is highlighted by its terms, so a stem must be the beginning of its word.
+ * @type {(written: string) => string[]}
+ */
+const termsOf = (written) => {
+  const word = written.toLowerCase();
+  const fillers = [
+    "a an the i my me we our you your it its this that there to of in on at for with from by and or if",
+    "how what when where which why who do does did is are be can could should would will get",
+  ];
+  if (fillers.some((line) => line.split(" ").includes(word))) return [];
+  if (!/^[a-z]+$/.test(word)) return [word];
+  const stem = word
+    .replace(/(?<=..[^su])s$/, "")
+    .replace(/(?<=...)(?:ing|ed|e)$|(?<=.{4}t)ion$/, "")
+    .replace(/(?<=..)([gmnpt])\1$/, "$1");
+  return [stem];
+};
+
 /** @type {import("vitepress").DefaultTheme.LocalSearchOptions} */
 export const SEARCH = {
   // What is indexed: the manual, but not the files that it links to.
@@ -13,11 +33,18 @@ export const SEARCH = {
       tokenize: (text) => [
         ...(text.match(/[\p{L}\p{N}]+/gu) ?? []),
         ...(text.match(/--[a-z][a-z\d-]*|\b[a-z\d]+_\w+/gi) ?? []),
+        ...(text.match(/\bback(?:s|ed|ing)? up\b/gi) ?? []).map(() => "backup"),
       ],
+      processTerm: termsOf,
     },
     searchOptions: {
-      tokenize: (query) => query.match(/--[a-z][a-z\d-]*|[\p{L}\p{N}_]+/gu) ?? [],
-      combineWith: "AND",
+      tokenize: (query) =>
+        query.replace(/\bback(?:ing)? up\b/gi, "backup").match(/--[a-z][a-z\d-]*|[\p{L}\p{N}_]+/gu) ?? [],
+      // A question has words that its answer lacks. Sections that have more of the words still come first.
+      combineWith: "OR",
+      // Only the last word can be unfinished: "add a node" is not about addresses.
+      prefix: (_term, index, terms) => index === terms.length - 1,
+      boost: { title: 6, text: 1.5, titles: 1 },
       // A typo is forgiven in a word, but a flag or a code that differs by a letter is another one.
       fuzzy: (term) => (/^[a-z]{5,}$/.test(term) ? 1 : false),
       // The glossary and the guides come first: the other pages mention everything.

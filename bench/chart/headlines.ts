@@ -3,7 +3,7 @@ import { amount } from "../markdown.js";
 import type { Result, Run } from "./results.js";
 
 export interface Headline {
-  /** At most 30 characters fit. */
+  /** At most 45 characters fit. */
   readonly label: string;
   readonly table: string;
   readonly row: string;
