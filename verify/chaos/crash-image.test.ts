@@ -1,4 +1,5 @@
-// What a power failure leaves, for handwritten journals: the same rules that `npm run sim -- chaos` tests with the library.
+// What a power failure leaves, for handwritten journals: the same rules that `npm run sim -- chaos` tests with the
+// library.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";

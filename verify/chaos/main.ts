@@ -1,5 +1,5 @@
-// `npm run sim -- chaos --cycles N`: kills real processes under load, on a disk that loses unsynced data, and checks after
-// each restart that nothing acknowledged is lost. Exit status 0: everything is there; 1: not; 2: wrong usage.
+// `npm run sim -- chaos --cycles N`: kills real processes under load, on a disk that loses unsynced data, and checks
+// after each restart that nothing acknowledged is lost. Exit status 0: everything is there; 1: not; 2: wrong usage.
 //   --cycles N      default 60      --seed S      for random choices, not for timing; default: random
 //   --folder DIR    parent of its folder, on a real file system; default: the system's temporary folder
 //   --small-log     uses a log of small files and keeps little of it, so that snapshots are sent

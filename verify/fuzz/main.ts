@@ -1,5 +1,5 @@
-// `npm run sim -- fuzz`: sends generated and damaged input to what a stranger reaches before logging in, in this process and
-// without sockets. Exit status 0: nothing threw, hung or grew; 1: something did; 2: wrong usage.
+// `npm run sim -- fuzz`: sends generated and damaged input to what a stranger reaches before logging in, in this
+// process and without sockets. Exit status 0: nothing threw, hung or grew; 1: something did; 2: wrong usage.
 //   TARGET...      http2 (with HPACK, gRPC and protobuf), http1 (with JSON and WebSockets), peers; default: all
 //   --seed N       of the first round; default: the time       --rounds N    of 200 connections each
 //   --seconds S    for each target; default: 60                --planted     checks that planted bugs are found

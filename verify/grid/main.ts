@@ -1,5 +1,6 @@
-// `npm run sim -- grid`: damages 3 replicas x 4 parts in all 4,096 combinations, for the log and for snapshots. Exit status 0:
-// everything with an intact copy was recovered, and the rest stayed safely unavailable; 1: not; 2: wrong usage.
+// `npm run sim -- grid`: damages 3 replicas x 4 parts in all 4,096 combinations, for the log and for snapshots. Exit
+// status 0: everything with an intact copy was recovered, and the rest stayed safely unavailable; 1: not; 2: wrong
+// usage.
 //   --log, --snapshots    only one of the two; default: both       --workers W    default: all cores
 //   --replay GRID/N       a single combination, by its number
 import { availableParallelism } from "node:os";

@@ -1,4 +1,5 @@
-// What the search `pages` does not draw: files with several sheets of checksums, wrong entries, and damage in each place.
+// What the search `pages` does not draw: files with several sheets of checksums, wrong entries, and damage in each
+// place.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { openPageMachine } from "../../../test/support/page-cluster.js";
