@@ -57,6 +57,7 @@ export type { Migrations, NamedState, Scripts } from "./library/machine/named-st
 export type { JsonMachine } from "./library/machine/saving.js";
 export type { MachineSource } from "./library/node/embedded-storage.js";
 export { ListenError } from "./library/node/network/listen-error.js";
+export type { Rewound } from "./library/node/rewind/rewinding.js";
 export type { CredentialsProvider, StoreCredentials } from "./library/node/s3/credentials-option.js";
 export type { ProposeOptions, ReadOptions, ReadyOptions } from "./library/replica/calls/call-options.js";
 export {
@@ -94,6 +95,7 @@ export type {
   ReplicaStatus,
   StateSnapshot,
 } from "./library/replica/status.js";
+export { type RewindOptions, rewind } from "./library/rewind.js";
 export { DataDirectoryError } from "./library/wal/data-directory-error.js";
 export { CertificateError } from "./transport/tls/certificate-error.js";
 export type { PeerTls, PemSource } from "./transport/tls/peer-tls.js";

@@ -1,5 +1,5 @@
-// A process of the benchmark of the database, which makes its own load through `@libsql/client`. Its last argument
-// names the function that makes its replica, or is `alone` for the baseline.
+// A process of the benchmark of the database, which makes its own load through `@libsql/client`. Its argument `form`
+// names the function that makes its replica, or is `alone` for the baseline. A folder for an archive may follow.
 import { openDatabase } from "../../src/database/index.js";
 import { createDatabase } from "../../src/sqlite/index.js";
 import { answerParent, ownPlace } from "../../test/support/member-processes.js";
@@ -7,8 +7,8 @@ import { clientOn, type Executor } from "./libsql-client.js";
 import { plainFetch } from "./plain-fetch.js";
 import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
 
-const [packages, form] = process.argv.slice(5);
-const place = ownPlace();
+const [packages, form, archive] = process.argv.slice(5);
+const place = { ...ownPlace(), ...(archive && { backups: { to: archive, logEveryMs: 1000 } }) };
 const database = form === "alone" ? null : (form === "openDatabase" ? openDatabase : createDatabase)(place);
 void database?.crashed.then((error) => Promise.reject(error));
 await database?.ready();
@@ -31,6 +31,8 @@ async function transact(rows: number): Promise<void> {
 
 const requests = {
   isLeader: async () => database?.status().role === "leader",
+  countRows,
+  slot: async () => database!.status().appliedUpTo,
   async create() {
     await client.execute(SCHEMA);
     await insert(client);

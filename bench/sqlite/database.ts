@@ -66,9 +66,15 @@ export async function benchDatabase(ms: number): Promise<void> {
   }
 }
 
-async function start(form: string, ids: readonly number[]): Promise<Processes> {
+export async function start(form: string, ids: readonly number[], archive = ""): Promise<Processes> {
   const program = new URL("./database-member.js", import.meta.url);
-  const processes: Processes = new MemberProcesses(program, await freePorts(IDS), await ormPackages(), form);
+  const processes: Processes = new MemberProcesses(
+    program,
+    await freePorts(IDS),
+    await ormPackages(),
+    form,
+    archive,
+  );
   await Promise.all(ids.map((id) => processes.start(id)));
   await processes.ask(1, "create");
   return processes;
@@ -80,7 +86,11 @@ async function leaderFirst(replicas: Processes): Promise<number[]> {
   return [leader, ...IDS.filter((id) => id !== leader)];
 }
 
-async function rateOf(replicas: Processes, { kind, inFlight }: Row, ms: number): Promise<number> {
+export async function rateOf(
+  replicas: Processes,
+  { kind, inFlight }: Omit<Row, "name">,
+  ms: number,
+): Promise<number> {
   const ids = await leaderFirst(replicas);
   const rates = inFlight.map((count, i) =>
     count === 0 ? 0 : replicas.ask(ids[i]!, "load", kind, count, ms),

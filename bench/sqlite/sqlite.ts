@@ -11,6 +11,7 @@ import { IDS, MemberProcesses } from "../../test/support/member-processes.js";
 import { stopAll } from "../../test/support/process.js";
 import { wholeNumber } from "../arguments.js";
 import { median } from "../median.js";
+import { benchArchive } from "./archive.js";
 import { benchDatabase } from "./database.js";
 import { benchLargeDatabase } from "./large.js";
 import type { Measured, Requests } from "./member.js";
@@ -45,6 +46,7 @@ export async function benchSqlite(args: string[]): Promise<number> {
     commands: () => benchCommands(ms, megabytes),
     database: () => benchDatabase(ms),
     large: () => benchLargeDatabase(megabytes ?? 1000),
+    archive: () => benchArchive(ms),
     postgresql: () => benchZones(ms),
   };
   if (part !== undefined && !Object.hasOwn(parts, part)) {

@@ -16,7 +16,7 @@ import type { StateMachine } from "./machine/machine.js";
 import { assignBackupTurns } from "./node/backup/backup-turns.js";
 import { ledgerOf } from "./node/backup/ledger.js";
 import type { Ledger } from "./node/backup/ownership.js";
-import type { BackupPlan } from "./node/backup/series.js";
+import type { BackupPlan } from "./node/backup/plan.js";
 import { backupPlanOf } from "./node/backup-options.js";
 import { diskTimes, timingInto } from "./node/directory/disk-times.js";
 import { ofDataDirectory } from "./node/directory/file-errors.js";
@@ -70,6 +70,11 @@ export interface BackupOptions {
   readonly everyMs?: number | undefined;
   /** How many to keep. Default: 24. */
   readonly keep?: number | undefined;
+  /**
+   * Also archives the log, every so many milliseconds, so that you can rewind to any moment since the oldest backup. At
+   * least 1000; 10,000 suits most. Not with several shards. Default: no archive.
+   */
+  readonly logEveryMs?: number | undefined;
   /** Public keys of age (`age1...`) for which backups are encrypted. Default: no encryption. */
   readonly recipients?: readonly string[] | undefined;
   /** Gives the keys for `s3://`, in place of the `AWS_*` variables and files. */
@@ -225,6 +230,8 @@ export interface OwnOptions
     OwnServerOptions,
     OwnPlacementGroupOptions,
     TuningOptions {
+  /** For the server, which schedules its backups itself. */
+  readonly archivesLog?: boolean;
   /** Default: that of Node.js. The searches simulate one, and nodes of objects adapt it. */
   readonly platform?: Platform;
 }
@@ -255,7 +262,7 @@ interface OwnPlacementGroupOptions extends PlacementOptions {
   readonly tunnel?: Tunnel;
   /** Its backups hold the shards, not its own state. */
   readonly backing?: {
-    readonly snapshot: () => Promise<StateSnapshot>;
+    readonly snapshot?: () => Promise<StateSnapshot>;
     readonly convert?: (backup: RestoreSource) => RestoreSource;
   };
 }
@@ -351,6 +358,7 @@ export function startReplica<Command, Result, Query, Answer>(
     (text) => (logger ? logger.info({ replica: id }, text) : warnOfFault(text)),
   );
   const replica: Replica<Command, Result, Query, Answer> = new Replica({
+    archivesLog: backupPlan?.logEveryMs !== undefined,
     ...ofEngine,
     id,
     cluster,
@@ -387,13 +395,24 @@ export function startReplica<Command, Result, Query, Answer>(
   const backups =
     backupPlan === null
       ? undefined
-      : embeddedBackups(replica, backupPlan, () => ({ dataDir, ledger: backupLedger }), backing?.snapshot);
+      : embeddedBackups(
+          replica,
+          backupPlan,
+          () => ({ dataDir, ledger: backupLedger }),
+          backing?.snapshot,
+          platform.backupMedium,
+        );
   if (metrics) {
     const status = (): ReplicaStatus => {
       const found = statusWith(replica.status(), backups);
       return { ...found, alarms: [...found.alarms, ...(moreAlarms?.() ?? [])] };
     };
-    fillRegistry(metrics, { isOpen: () => replica.isOpen, status, measurements });
+    fillRegistry(metrics, {
+      isOpen: () => replica.isOpen,
+      status,
+      measurements,
+      archiveAgeMs: backups?.archiveAgeMs,
+    });
   }
   replica.start();
   return { replica, measurements, backups, backupLedger };

@@ -109,7 +109,7 @@ export function startNode<Types extends ObjectTypes>(
   const backing = { snapshot: (): Promise<NodeSnapshot> => backups.snapshot() };
   const started = startReplica(
     checkReplica(
-      { ...own, backing, checksReplay: true, wording: libraryWording("node") },
+      { backing, ...own, checksReplay: true, wording: libraryWording("node") },
       { ...rest, machine },
     ),
   );

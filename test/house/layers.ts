@@ -24,7 +24,9 @@ const inSource = (text: string): string[] => words(text).map((name) => `src/${na
 
 export const LAYOUT: Layout = {
   imports: {
-    "src/cli": inSource("server objects database sqlite/shared client library playground transport base"),
+    "src/cli": inSource(
+      "server objects database sqlite/create-database/machine sqlite/shared client library playground transport base",
+    ),
     "src/server": inSource("library transport paxos base"),
     "src/testing": inSource("objects library playground paxos base"),
     "src/objects": inSource("sqlite/shared library paxos base"),
@@ -65,7 +67,7 @@ export const LAYOUT: Layout = {
     "src/sqlite/shared": words("api hrana writers state migrations queries files native text"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("api node replica wal wire faults machine"),
-    "src/library/node": words("backup s3 directory network node-clock.ts random-hex.ts"),
+    "src/library/node": words("rewind backup s3 directory network node-clock.ts random-hex.ts"),
     "src/library/replica": words(
       "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health time state calls status.ts ports.ts replica-config.ts sizes.ts",
     ),

@@ -18,7 +18,7 @@ import { ProcessLife } from "../../src/testing/virtual/process-life.js";
 import { MemoryPageDisk } from "./page-disk.js";
 
 /** So short that a replica which was away for a moment needs a snapshot. */
-const LOG_SIZES = { segmentBytes: 32 << 10, tailBytes: 32 << 10 };
+const LOG_SIZES = { segmentBytes: 32 << 10, tailBytes: 32 << 10, mostHeldBytes: 96 << 10 };
 /** No test damages that often, so with more, some damage is never mended. */
 const MOST_DAMAGE_REPORTS = 12;
 
@@ -63,6 +63,7 @@ export interface PageClusterOptions {
   readonly replicas?: number;
   readonly sizes?: PageSizes;
   readonly requestTimeoutMs?: number;
+  readonly archivesLog?: boolean;
   /** Gets each life, to build on it as the product does. */
   readonly onStart?: (life: PageLife) => void;
 }
@@ -171,6 +172,7 @@ export class PageCluster {
         await machine.durable.openIn({ dataDir: "", mustSync: true, tell });
         return { disk: logDisk, machine, release: async () => {} };
       },
+      archivesLog: this.#options.archivesLog,
       ...LOG_SIZES,
     });
     const ended = new Promise<void>((resolve) => {

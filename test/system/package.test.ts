@@ -257,7 +257,7 @@ describe("npm pack", () => {
       "state-machines",
       "changing-machines",
       "testing",
-      "library-backups",
+      "backups",
       "custom-parts",
     ].map((name) => `docs/${name}.md`);
     const programs = new Map(guides.flatMap((guide) => [...programsOf(guide)]));

@@ -18,7 +18,10 @@ const [database, objects, machine] = blocksOf(DOCUMENT, "ts").filter((block) =>
 const APPS = {
   "a database": database!,
   // One shard is a replica like the other two.
-  "objects in shards": objects!.replace("objects: { counter }", "$&, shards: 2"),
+  "objects in shards": objects!.replace(
+    "objects: { counter }",
+    "$&, shards: 2, ...(options.backups && { backups: { ...options.backups, logEveryMs: undefined } })",
+  ),
   "a state machine": machine!,
 };
 

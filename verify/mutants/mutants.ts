@@ -1,6 +1,7 @@
 // All planted bugs, which the command reports by name.
 
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
+import { ARCHIVE_MUTANTS } from "./archive-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { CLIENT_MUTANTS } from "./client-mutants.js";
 import { DATABASE_MUTANTS } from "./database-mutants.js";
@@ -57,4 +58,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...DATABASE_MUTANTS,
   ...ENGINE_MUTANTS,
   ...PAGE_MUTANTS,
+  ...ARCHIVE_MUTANTS,
 ];

@@ -1,6 +1,7 @@
 // The machines of one run, and the model that follows their logs.
 import { PROTOCOL_VERSION, SINCE } from "../../src/base/protocol-versions.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
+import type { ArchiveCheck } from "../archive/archive-check.js";
 import { demand } from "../server/checks/answers.js";
 import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
@@ -25,6 +26,7 @@ export class Cluster implements Surroundings {
   /** Whether a call may be served by another node, with another release. */
   readonly isRouted: boolean = false;
   readonly runs: CountedRuns;
+  archive: ArchiveCheck | null = null;
   inEffect: Surroundings["inEffect"] = null;
   /** Whether somebody notices a frozen process. */
   restartsFrozen = true;

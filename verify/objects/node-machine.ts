@@ -1,6 +1,7 @@
 // A machine of the simulated server's world that runs a node in place of a member. Its log is on the simulated disk.
 
 import { sleep } from "../../src/base/wait.js";
+import type { OwnOptions } from "../../src/library/create-replica.js";
 import type { Platform } from "../../src/library/node/platform.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
@@ -18,6 +19,7 @@ import type { Folders } from "../../src/objects/shards/host/copy-folders.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
 import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
+import type { ArchiveCheck } from "../archive/archive-check.js";
 import { Dice } from "../server/world/dice.js";
 import { Machine } from "../server/world/machine.js";
 import { Process } from "../server/world/process.js";
@@ -39,6 +41,8 @@ export interface Surroundings {
   /** What an effect does besides taking time. It resolves with whether that has succeeded. */
   readonly inEffect: ((name: string, context: EffectContext, running: Running) => Promise<boolean>) | null;
   readonly runs: CountedRuns;
+  /** Null with shards. */
+  readonly archive: ArchiveCheck | null;
   /** The release of the accounts that a new machine gets, and one with which a node must not run. */
   readonly account: AccountRelease | null;
   readonly refusedAccount: AccountRelease | null;
@@ -53,6 +57,7 @@ export interface Equipment {
   readonly platform: Platform;
   readonly folders: Folders;
   readonly simulated?: Simulated;
+  readonly backing?: NonNullable<OwnOptions["backing"]>;
   readonly options?: Omit<NodeOptions<Program>, "objects" | "dataDir">;
 }
 
@@ -221,6 +226,7 @@ export class NodeMachine extends Machine {
   protected follow(machine: SomeMachine, shard: number, replica: number): void {
     (machine as ObjectMachine).objects.stopwatch = this.#thread!.stopwatch;
     this.#world.runs.follow(machine as ObjectMachine, shard, replica);
+    this.#world.archive?.past.follow(machine, () => this.#world.time.wallNow());
     const { restore } = machine;
     machine.restore = (chunks, meta) => {
       this.restores += 1;
@@ -264,8 +270,21 @@ export class NodeMachine extends Machine {
       const open = () => this.#database.open(process.life, machine, () => this.follow(machine, 0, replica));
       return platform.storage({ ...options, machine: open as typeof options.machine });
     };
+    const { archive } = this.#world;
     return {
-      platform: { ...platform, storage },
+      platform: { ...platform, storage, backupMedium: archive?.mediumOf(process.life) },
+      ...(archive?.isOn && {
+        // Copying the rows of a snapshot takes real time, so `checkArchive` does that.
+        backing: {},
+        options: {
+          backups: {
+            to: "backups",
+            everyMs: archive.plan.intervalMs,
+            keep: archive.plan.keep,
+            logEveryMs: archive.plan.logEveryMs,
+          },
+        },
+      }),
       folders: { list: async () => [], remove: async () => {}, rename: async () => {} },
     };
   }

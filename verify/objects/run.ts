@@ -1,6 +1,8 @@
 // One seeded run: a cluster with drawn features serves clients under faults. After those, every alarm, effect and
 // message must run, and every node must show the states of the model.
 import { SINCE } from "../../src/base/protocol-versions.js";
+import { ArchiveCheck } from "../archive/archive-check.js";
+import { checkArchive } from "./archive.js";
 import { Callers } from "./callers.js";
 import { developCarelessly } from "./careless/developer.js";
 import { Causes } from "./causes.js";
@@ -21,8 +23,16 @@ export interface Outcome {
   readonly reached: Set<Situation>;
 }
 
-export function runObjects(seed: number): Promise<Outcome> {
-  return runIn(new Cluster(seed), play);
+export async function runObjects(seed: number): Promise<Outcome> {
+  const cluster = new Cluster(seed);
+  const archive = new ArchiveCheck(seed);
+  cluster.archive = archive;
+  const { failure, reached } = await runIn(cluster, play);
+  if (failure !== null) return { failure, reached };
+  return checkArchive(archive).then(
+    (situations) => ({ failure: null, reached: new Set([...reached, ...situations]) }),
+    (error: Error) => ({ failure: error, reached }),
+  );
 }
 
 export async function runIn<Kind extends Cluster>(

@@ -1,5 +1,7 @@
 // What a campaign must come across, or it has shown too little.
 
+import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
+
 const COMMON = [
   "an alarm runs",
   "an alarm succeeds after a failure",
@@ -58,6 +60,7 @@ const COMMON = [
 ] as const;
 
 export const SITUATIONS = [
+  ...ARCHIVE_SITUATIONS,
   ...COMMON,
   "an error keeps its class",
   "a node installs a snapshot",

@@ -71,6 +71,11 @@ const SEEDED = {
     load: async () => (await import("../deploys/search.js")).search,
     suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-300"], nightly: [newSeeds(3000)] },
   },
+  archive: {
+    what: "the archive of the log, beside restored and copied clusters",
+    load: async () => (await import("../archive/search.js")).search,
+    suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-200"], nightly: [newSeeds(5000)] },
+  },
   store: {
     what: "the server's store on real lmdb, against a model",
     load: async () => (await import("../store/search.js")).search,

@@ -2,7 +2,11 @@
 // After each period all machines must be voters of one cluster that works; or, if too many disks were lost for that,
 // those without a place must say what to do.
 
-import { Backups } from "./checks/backups.js";
+import { BackupSeries } from "../../src/library/node/backup/series.js";
+import { KvMachine } from "../../src/server/kv/machine.js";
+import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
+import { ArchiveCheck } from "../archive/archive-check.js";
+import { Backups, withSeries } from "./checks/backups.js";
 import { Truth } from "./checks/truth.js";
 import { EarlyCaller } from "./clients/early-caller.js";
 import type { Ground } from "./clients/ground.js";
@@ -36,13 +40,18 @@ export interface Outcome {
 
 export async function runServer(seed: number): Promise<Outcome> {
   const reached = new Set<Situation>();
-  for (const scenario of [(log: RunLog) => new Run(log, seed).play(), loseDisk, goBackToSnapshots]) {
+  const archive = new ArchiveCheck(seed);
+  for (const scenario of [(log: RunLog) => new Run(log, seed, archive).play(), loseDisk, goBackToSnapshots]) {
     const log = new RunLog();
     await log.play(() => scenario(log, seed));
     for (const situation of log.reached) reached.add(situation);
     if (log.violation !== null) return { violation: log.violation, reached: [...reached] };
   }
-  return { violation: null, reached: [...reached] };
+  const subject = { open: () => KvMachine.open(new MemoryRecordStore()) };
+  return archive.finish(subject, { hasRightClocks: false }).then(
+    (situations) => ({ violation: null, reached: [...new Set([...reached, ...situations])] }),
+    (error: Error) => ({ violation: error.message, reached: [...reached] }),
+  );
 }
 
 class Run {
@@ -54,7 +63,7 @@ class Run {
   #isShrinking = false;
   readonly #operator: Operator;
 
-  constructor(log: RunLog, seed: number) {
+  constructor(log: RunLog, seed: number, archive: ArchiveCheck) {
     const dice = new Dice(seed);
     const settings = drawSettings(dice);
     log.tell("-", JSON.stringify(settings));
@@ -64,9 +73,17 @@ class Run {
     const site = new Site(log, dice, settings, {
       follow: (name, store) => {
         truth.follow(name, store);
+        archive.past.follow(store, () => log.time.wallNow());
         stranger.onOpened(name, store);
       },
-      backupDirectory: (life) => backups.directory(life),
+      archivePlan: archive.isOn ? archive.plan : undefined,
+      backupDirectory: (life, plan, owner) =>
+        archive.isOn
+          ? withSeries(
+              backups.directory(life),
+              new BackupSeries(plan, owner, archive.mediumOf(life), () => {}),
+            )
+          : backups.directory(life),
     });
     this.#site = site;
     this.#ground = { site, truth, backups };

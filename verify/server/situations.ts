@@ -1,6 +1,8 @@
 // What a campaign of the simulated server must have seen at least once, by the feature that it shows at work.
 // docs/internals/verification.md has a row for each feature.
 
+import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
+
 export const SITUATIONS = {
   discovery: [
     "a discovered cluster is whole in the end",
@@ -92,6 +94,7 @@ export const SITUATIONS = {
     "a stopping leader answers a call",
     "a call outlasts the handover of a stopping leader",
   ],
+  "the archive of the log": ARCHIVE_SITUATIONS,
   "snapshots between members": ["a member installs a snapshot"],
   "repair of a store": ["a member restarts to rebuild its store"],
   "full disks and memory": [

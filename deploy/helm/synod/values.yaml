@@ -53,6 +53,8 @@ backup:
   volume: {}
   interval: 1h
   keep: 24
+  # Such as 10s, to archive the log too. See docs/undo.md.
+  logInterval: ""
 
 # With replicas=0: the claim of a surviving member. A pod saves its data beside the backups, as CLAIM.snap, or as
 # CLAIM.snap.age with backup.recipients.

@@ -2,7 +2,7 @@
 // them changes nothing on disk.
 
 import type { DiscoverOptions } from "../../library/create-replica.js";
-import type { BackupPlan } from "../../library/node/backup/series.js";
+import type { BackupPlan } from "../../library/node/backup/plan.js";
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";
 import { LIMIT_NAMES, type LimitValues } from "../../server/kv/state/cluster-limits.js";

@@ -191,6 +191,13 @@ export const SETTINGS = [
     isNumber: true,
   },
   {
+    name: "backup-log-interval",
+    placeholder: "duration",
+    description:
+      "also archive the log this often, such as every 10s, for synod snapshot rewind (default: no archive)",
+    standard: "",
+  },
+  {
     name: "backup-recipient",
     placeholder: "keys",
     description:

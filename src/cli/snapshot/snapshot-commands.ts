@@ -7,19 +7,15 @@ import { join, resolve } from "node:path";
 import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
 import { formatSize } from "../../base/byte-size.js";
-import { isNoSpace } from "../../base/no-space.js";
 import { shellWord } from "../../base/shell-words.js";
 import { isPrefix, saveAt } from "../../library/node/backup/places.js";
-import { fileErrorIn, fileSentence } from "../../library/node/directory/file-errors.js";
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { refuseIfLogIsNewer } from "../../library/node/rewind/newer-log.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
 import { checkBackup } from "../../server/backup/backup-file.js";
 import { seriesOfBackup } from "../../server/backup/backup-origin.js";
 import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
 import { restoreBackup, restoredSumOf } from "../../server/backup/restore-backup.js";
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
-import { messageForOperator } from "../../server/wording.js";
 import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
@@ -30,8 +26,11 @@ import { joinRecipients, recipientsOf } from "../serve/backup-settings.js";
 import { numberedPeers } from "../serve/peer-urls.js";
 import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
 import type { Given, SettingName, Settings } from "../serve/settings.js";
-import { checkedPlace, identityOption, SOURCE_HELP, warnOnce, withSource } from "./backup-source.js";
+import { checkedPlace, identityOption, mended, SOURCE_HELP, warnOnce, withSource } from "./backup-source.js";
 import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
+import { historyCommand } from "./history-command.js";
+import { libraryStatusText } from "./library-status.js";
+import { rewindCommand } from "./rewind-command.js";
 import { saveFromDirectory, saveFromServer } from "./save-backup.js";
 import {
   areOfObjects,
@@ -48,6 +47,8 @@ export function snapshot(): Command {
     .addCommand(status())
     .addCommand(restore())
     .addCommand(extract())
+    .addCommand(historyCommand())
+    .addCommand(rewindCommand())
     .hook("preAction", exitAtSignals);
 }
 
@@ -151,7 +152,9 @@ function status(): Command {
   return command.action(async () => {
     const path = orEtcdFile(oneFile("snapshot status", command.args));
     const { writeOut } = command.optsWithGlobals<ClientFlags>();
-    print([backupText(writeOut, await mended(path, () => withSource(command, path, summaryOf)))]);
+    const textOf = async (file: string): Promise<string> =>
+      (await libraryStatusText(file, writeOut)) ?? backupText(writeOut, await summaryOf(file));
+    print([await mended(path, () => withSource(command, path, textOf))]);
   });
 }
 
@@ -292,6 +295,8 @@ function restore(): Command {
       (await restoredSumOf(resolve(dataDir))) !== undefined && isPrefix(path, warnOnce);
     if (skipsIfRestored && (await mended(dataDir, isDone)))
       return console.log(`${dataDir} was restored before, and stays as it is`);
+    if (!skipsIfRestored || (await mended(dataDir, () => restoredSumOf(resolve(dataDir)))) === undefined)
+      await mended(path, () => refuseIfLogIsNewer(path, { warn: warnOnce }));
     const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
     const { backup, clusterId, isSkipped } = await mended(dataDir, () =>
       isDirectory
@@ -379,18 +384,6 @@ function oneFile(command: string, args: readonly string[]): string {
   const [path] = args;
   if (args.length === 1 && path) return checkedPlace(path);
   throw new UsageError(`${command} requires one argument, a file name`);
-}
-
-/** Turns errors that an operator can fix into messages. */
-async function mended<T>(file: string, work: () => Promise<T>): Promise<T> {
-  try {
-    return await work();
-  } catch (error) {
-    if (error instanceof BadBackup || error instanceof DataDirectoryError)
-      throw new CommandFailed(messageForOperator(error));
-    const ofDisk = isNoSpace(error) ? error : fileErrorIn(error);
-    throw ofDisk === null ? error : new CommandFailed(fileSentence(ofDisk, file));
-  }
 }
 
 const HEAD = ["hash", "revision", "total keys", "total size"];

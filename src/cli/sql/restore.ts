@@ -1,16 +1,25 @@
 // Starts a database with one replica from a backup: for `synod sql restore`, and for the shell.
+
+import { existsSync } from "node:fs";
+import { constants, copyFile } from "node:fs/promises";
+import { basename, dirname, join } from "node:path";
 import type { Command } from "commander";
 import { isForeseen } from "../../base/thrown.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { openDatabase, type ReplicatedDatabase } from "../../database/open-database.js";
+import { PIECES_FOLDER } from "../../library/node/backup/archive/piece-names.js";
+import { withTemporaryFile } from "../../library/node/backup/local-files.js";
+import { parseBackupName } from "../../library/node/backup/names.js";
+import { refuseIfLogIsNewer } from "../../library/node/rewind/newer-log.js";
 import { CommandFailed } from "../failures.js";
 import { hasData } from "../serve/data-dir-failure.js";
-import { withSource } from "../snapshot/backup-source.js";
+import { checkedPlace, mended, warnOnce, withSource } from "../snapshot/backup-source.js";
 import { printable } from "./printable.js";
 
 export async function restore(command: Command, backup: string, dataDir: string): Promise<void> {
   if (await hasData(dataDir))
     throw new CommandFailed(`${dataDir} has data already: move it aside, or choose another --data-dir`);
+  await mended(backup, () => refuseIfLogIsNewer(checkedPlace(backup), { warn: warnOnce }));
   await (await openRestored(command, backup, dataDir)).close();
   console.log(`Restored into ${dataDir}. Start one replica on it, and the others on empty directories.`);
 }
@@ -23,18 +32,27 @@ export async function openRestored(
 ): Promise<ReplicatedDatabase> {
   let database: ReplicatedDatabase | undefined;
   try {
-    return await withSource(command, backup, async (file) => {
-      database = openDatabase({ dataDir, restore: file, statementTimeoutMs: MAX_TIMER_MS });
-      database.on("fault", ({ code, text }) => {
-        // The reason for a stop is also the error of the call that waits.
-        if (code !== "STOPPED") console.error(`Warning: ${printable(text)}`);
-      });
-      await database.ready();
-      return database;
-    });
+    return await withSource(command, backup, (file) =>
+      apartFromArchive(file, async (restore) => {
+        database = openDatabase({ dataDir, restore, statementTimeoutMs: MAX_TIMER_MS });
+        database.on("fault", ({ code, text }) => {
+          // The reason for a stop is also the error of the call that waits.
+          if (code !== "STOPPED") console.error(`Warning: ${printable(text)}`);
+        });
+        await database.ready();
+        return database;
+      }),
+    );
   } catch (error) {
     await database?.close();
     // The message may have the name of a table.
     throw isForeseen(error) ? new CommandFailed(printable(error.message)) : error;
   }
+}
+
+/** The option `restore` refuses a backup with a newer log beside it, but the shell only looks at one. */
+function apartFromArchive<T>(file: string, use: (file: string) => Promise<T>): Promise<T> {
+  if (parseBackupName(basename(file)) === null || !existsSync(join(dirname(file), PIECES_FOLDER)))
+    return use(file);
+  return withTemporaryFile((copy) => copyFile(file, copy, constants.COPYFILE_FICLONE).then(() => use(copy)));
 }

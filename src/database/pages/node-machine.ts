@@ -16,3 +16,9 @@ export function nodePageMachine(inspector: Inspector): PageMachine {
     inspector,
   });
 }
+
+/** Executing a log needs no SQLite. */
+export function pageMachineWithoutEngine(): PageMachine {
+  const refuse = (): Promise<never> => Promise.reject(new Error("this machine only executes a log"));
+  return nodePageMachine({ adopt: refuse, check: refuse });
+}

@@ -7,7 +7,7 @@ import {
   scrapedHistogram,
   scrapedMetric,
 } from "../../base/scraped-metric.js";
-import { counterMetric, STATUS_GAUGES, type StatusGauge } from "../replica/metrics.js";
+import { ARCHIVE_AGE, counterMetric, STATUS_GAUGES, type StatusGauge } from "../replica/metrics.js";
 import type { PeerMeasurements, ReplicaMeasurements, ReplicaStatus } from "../replica/status.js";
 
 /** A `Registry` of prom-client. */
@@ -21,6 +21,7 @@ export interface MeasuredReplica {
   isOpen(): boolean;
   status(): ReplicaStatus;
   measurements(): ReplicaMeasurements;
+  readonly archiveAgeMs?: (() => number | undefined) | undefined;
 }
 
 const GAUGES: readonly StatusGauge<ReplicaStatus>[] = [
@@ -97,6 +98,12 @@ class Fleet {
         const read = ({ counters }: ReplicaStatus) => counters[counter] ?? 0;
         return scrapedMetric(name, help, "counter", () => this.#ofStatus(read));
       }),
+      scrapedMetric(ARCHIVE_AGE.name, ARCHIVE_AGE.help, "gauge", () =>
+        this.#each(({ archiveAgeMs }, labels) => {
+          const ms = archiveAgeMs?.();
+          return ms === undefined ? [] : [{ labels, value: ms / 1000 }];
+        }),
+      ),
       scrapedHistogram("synod_log_sync_seconds", "Time spent waiting for the log to be synced to disk.", () =>
         this.#each(({ measurements }, labels) => [{ labels, value: measurements().logSyncs }]),
       ),

@@ -28,6 +28,9 @@ const EXTENDED_TIED_COMMAND = 17;
 /** Followed by the time of the state, and the time to replace it with. */
 const RESET_TIME = 18;
 
+/** Another machine's bytes can give any number, and no date is later than this. */
+const MOST_TIME = 8.64e15;
+
 const SEED_AT = 9;
 const BALLOT_AT = 13;
 const TIED_HEAD = 21;
@@ -146,6 +149,14 @@ export function isStamped(bytes: Uint8Array): boolean {
   if (bytes.length < SEED_AT) return false;
   const kind = bytes[0]!;
   return (kind >= COMMAND && kind <= RECORD) || (kind >= EXTENDED_COMMAND && kind <= RESET_TIME);
+}
+
+/** When a caller's command was proposed; undefined for any other bytes. */
+export function timeOfStamped(bytes: Uint8Array): number | undefined {
+  const isOfCaller = [COMMAND, TIED_COMMAND, EXTENDED_COMMAND, EXTENDED_TIED_COMMAND].includes(bytes[0] ?? 0);
+  if (!isOfCaller || bytes.length < SEED_AT) return undefined;
+  const time = Math.floor(new DataView(bytes.buffer, bytes.byteOffset).getFloat64(1));
+  return time > 0 && time < MOST_TIME ? time : undefined;
 }
 
 function headBytesOf(kind: number | undefined): number {

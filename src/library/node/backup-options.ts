@@ -1,8 +1,8 @@
 // Checks the option `backups` of `createReplica`.
 import { resolve, sep } from "node:path";
 import { checkKnown } from "../../base/known-options.js";
+import type { BackupPlan } from "./backup/plan.js";
 import { recipientsRefusal } from "./backup/recipients.js";
-import type { BackupPlan } from "./backup/series.js";
 import { shown } from "./option-values.js";
 import { checkCredentials } from "./s3/credentials-option.js";
 import { isUrl, placeRefusal } from "./s3/url.js";
@@ -10,11 +10,12 @@ import { isUrl, placeRefusal } from "./s3/url.js";
 /** Returns null if there are no scheduled backups. Throws a `TypeError`. */
 export function backupPlanOf(backups: unknown, dataDir: string): BackupPlan | null {
   if (backups === undefined || backups === null) return null;
-  checkKnown("backups", backups, ["to", "everyMs", "keep", "recipients", "credentials"]);
+  checkKnown("backups", backups, ["to", "everyMs", "keep", "logEveryMs", "recipients", "credentials"]);
   const {
     to,
     everyMs = 3_600_000,
     keep = 24,
+    logEveryMs,
     recipients = [],
     credentials,
   } = backups as Record<string, unknown>;
@@ -22,10 +23,8 @@ export function backupPlanOf(backups: unknown, dataDir: string): BackupPlan | nu
     throw new TypeError(`backups.to must be a directory or s3://bucket/prefix, not ${shown(to)}`);
   const badPlace = destinationRefusal(to, dataDir);
   if (badPlace !== null) throw new TypeError(`backups.to: ${badPlace}`);
-  if (typeof everyMs !== "number" || !Number.isFinite(everyMs) || everyMs < 1000)
-    throw new TypeError(
-      `backups.everyMs must be a number of milliseconds, at least 1000, not ${shown(everyMs)}`,
-    );
+  checkInterval("everyMs", everyMs);
+  if (logEveryMs !== undefined) checkInterval("logEveryMs", logEveryMs);
   if (typeof keep !== "number" || !Number.isInteger(keep) || keep < 1)
     throw new TypeError(`backups.keep must be a number of backups, at least 1, not ${shown(keep)}`);
   if (!Array.isArray(recipients))
@@ -37,9 +36,15 @@ export function backupPlanOf(backups: unknown, dataDir: string): BackupPlan | nu
     directory: to,
     intervalMs: everyMs,
     keep,
+    ...(logEveryMs !== undefined && { logEveryMs }),
     recipients: [...recipients],
     ...(credentials && { credentials }),
   };
+}
+
+function checkInterval(name: string, ms: unknown): asserts ms is number {
+  if (typeof ms !== "number" || !Number.isFinite(ms) || ms < 1000)
+    throw new TypeError(`backups.${name} must be a number of milliseconds, at least 1000, not ${shown(ms)}`);
 }
 
 /** Why scheduled backups cannot go there; null if they can. */

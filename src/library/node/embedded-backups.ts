@@ -1,7 +1,10 @@
 // The scheduled backups of a replica in an embedding program. They are plain snapshots, and their problems are faults.
 import type { Replica } from "../replica/replica.js";
+import type { BackupMedium } from "./backup/medium.js";
+import { NodeMedium } from "./backup/medium.js";
+import type { BackupFormat, BackupOwner, BackupPlan } from "./backup/plan.js";
 import { type BackupPorts, ScheduledBackups } from "./backup/scheduled-backups.js";
-import { type BackupFormat, type BackupOwner, type BackupPlan, BackupSeries } from "./backup/series.js";
+import { BackupSeries } from "./backup/series.js";
 import { withBackup } from "./embedded-storage.js";
 
 /** Reads all of it. Rejects with `BadBackup`. */
@@ -36,7 +39,8 @@ export function embeddedBackups<C, R, Q, A>(
   plan: BackupPlan,
   owner: () => Pick<BackupOwner, "dataDir" | "ledger">,
   snapshot: BackupPorts["snapshot"],
-): Pick<ScheduledBackups, "alarms" | "stop"> {
+  medium?: BackupMedium,
+): Pick<ScheduledBackups, "alarms" | "stop"> & { archiveAgeMs(): number | undefined } {
   let backups: ScheduledBackups | undefined;
   let isStopped = false;
   const warn = (text: string): void => replica.report(text);
@@ -47,10 +51,11 @@ export function embeddedBackups<C, R, Q, A>(
   const begin = (): void => {
     const { id, clusterId } = replica.status();
     if (isStopped || !replica.isOpen || isWitness()) return;
+    const self = { ...owner(), clusterId, diskIds: replica.firstDiskIds!, replica: id };
     const series = new BackupSeries(
       plan,
-      { ...owner(), clusterId, diskIds: replica.firstDiskIds!, replica: id },
-      formatOf(replica),
+      self,
+      medium ?? new NodeMedium(plan, self, formatOf(replica)),
       warn,
     );
     backups = new ScheduledBackups(plan, {
@@ -71,5 +76,5 @@ export function embeddedBackups<C, R, Q, A>(
   };
   void replica.waiters.until(() => !replica.isOpen || isWitness() || hasState()).then(begin);
   void replica.crashed.then(stop);
-  return { alarms: () => backups?.alarms() ?? [], stop };
+  return { alarms: () => backups?.alarms() ?? [], archiveAgeMs: () => backups?.archiveAgeMs, stop };
 }

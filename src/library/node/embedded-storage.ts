@@ -29,6 +29,7 @@ import { assertUsable } from "./directory/usable-directory.js";
 import { nestedMember } from "./directory/whose-directory.js";
 import { randomHex } from "./random-hex.js";
 import { checkMachine, type RestoredFile } from "./replica-options.js";
+import { refuseIfLogIsNewer } from "./rewind/newer-log.js";
 
 /** A state machine, or a function that opens one. */
 export type MachineSource<Machine> =
@@ -87,7 +88,10 @@ export function embeddedStorage<C, R, Q, A>(
       });
     const restoreIfNeeded = async (disk: Disk, from: NonNullable<typeof options.restore>) => {
       const credentials = "state" in from ? undefined : from.credentials;
-      const isLaterStart = (await wasRestored(disk)) && (await isPrefix(from.path, tell, credentials));
+      const isRestored = await wasRestored(disk);
+      if (!isRestored && !("state" in from))
+        await refuseIfLogIsNewer(from.path, { warn: () => {}, credentials });
+      const isLaterStart = isRestored && (await isPrefix(from.path, tell, credentials));
       if (!isLaterStart) return withSource(from, tell, (backup, place) => restoreFrom(disk, backup, place));
       // The newest backup under a prefix keeps changing, so a later start cannot insist on it. It only looks there to
       // correct a wrong number of shards (H13), and goes on with what it has if the store cannot be reached.

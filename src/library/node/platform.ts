@@ -6,6 +6,7 @@ import type { DiscoveryPorts } from "../replica/discovery/settings.js";
 import type { Network } from "../replica/ports.js";
 import type { OpenStorage } from "../replica/startup/open-directory.js";
 import type { PeerMeasurements } from "../replica/status.js";
+import type { BackupMedium } from "./backup/medium.js";
 import { type DiscoveryAddresses, discoveryPorts } from "./discovery-ports.js";
 import { type EmbeddedStorageOptions, embeddedStorage } from "./embedded-storage.js";
 import { askOverTcp } from "./network/ask-members.js";
@@ -18,6 +19,8 @@ export interface Platform {
   readonly clock: Clock;
   readonly randomHex: RandomHex;
   network(options: TcpNetworkOptions): Network & { readonly measured: readonly PeerMeasurements[] };
+  /** In place of the directory or bucket that the option `backups` names. */
+  readonly backupMedium?: BackupMedium | undefined;
   readonly askOverTcp: typeof askOverTcp;
   discovery(places: DiscoveryAddresses): DiscoveryPorts;
   storage<C, R, Q, A>(options: EmbeddedStorageOptions<C, R, Q, A>): OpenStorage<C, R, Q, A>;

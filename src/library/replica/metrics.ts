@@ -51,3 +51,9 @@ export function counterMetric(counter: string): { readonly name: string; readonl
   const snake = counter.replace(/[A-Z]/g, (capital) => `_${capital.toLowerCase()}`);
   return { name: `synod_replica_${snake}_total`, help: `The internal counter ${counter}.` };
 }
+
+/** Only a replica that archives its log has it. */
+export const ARCHIVE_AGE = {
+  name: "synod_archive_age_seconds",
+  help: "Time since the archive of the log last had every write, whichever process has saved it.",
+} as const;

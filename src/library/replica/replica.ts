@@ -43,6 +43,7 @@ import { listMembers, type MemberStatus } from "./members/member-status.js";
 import type { NewAddress, NewMember } from "./members/requests.js";
 import type { RosterWatch } from "./members/roster-watch.js";
 import type { Clock } from "./ports.js";
+import type { ExecutedLog } from "./state/executed-log.js";
 import type { Execution, ExecutionListener } from "./state/executor.js";
 import { WitnessMachine } from "./state/witness-machine.js";
 import {
@@ -198,7 +199,8 @@ export class Replica<C, R, Q, A> {
           this.#rosterWatch = running.watchRoster(this);
           running.subscribe(() => this.waiters.wake());
           this.#log?.follow(running, this.waiters);
-          if (this.options.needsTime === true || usesTime(this.machine)) running.time.start();
+          const { needsTime, archivesLog } = this.options;
+          if (needsTime === true || archivesLog === true || usesTime(this.machine)) running.time.start();
         });
       }
       if (this.#stage === "starting") this.#stage = "running";
@@ -461,6 +463,11 @@ export class Replica<C, R, Q, A> {
   /** Null until it takes part. */
   get reconciler(): memberPath.MembershipReconciler | null {
     return this.#running?.reconciler ?? null;
+  }
+
+  /** Null until it takes part, and unless its log is archived. */
+  get executedLog(): ExecutedLog | null {
+    return this.#running?.executedLog ?? null;
   }
 
   /** The ids of the first members' data directories; null until it takes part. */

@@ -19,6 +19,8 @@ export interface ReadableLog {
 }
 
 export class SurvivingLog implements ReadableLog {
+  /** It has no values up to this slot. */
+  readonly compactedUpTo: Slot;
   /** Every slot up to this one is known to be chosen. */
   readonly chosenUpTo: Slot;
   readonly acceptedUpTo: Slot;
@@ -29,6 +31,7 @@ export class SurvivingLog implements ReadableLog {
   readonly #reader: LogReader;
 
   private constructor(index: SlotIndex, segments: SegmentFiles, chosenUpTo: Slot) {
+    this.compactedUpTo = index.compactedUpTo;
     this.chosenUpTo = chosenUpTo;
     this.acceptedUpTo = index.acceptedAfter(chosenUpTo);
     this.#damagedFrom = index.faultyAfter(chosenUpTo)[0]?.from ?? Number.POSITIVE_INFINITY;
@@ -55,6 +58,18 @@ export class SurvivingLog implements ReadableLog {
         `slots ${heldUpTo + 1}-${compactedUpTo} are missing, because the state was being rebuilt`,
       );
     }
+    return SurvivingLog.#after(heldUpTo, index, disk, clock);
+  }
+
+  /**
+   * Like `openUpToDamage`, from as far back as the log goes. That of a restored cluster begins after `restoredSlot`.
+   */
+  static async openWhole(disk: Disk, restoredSlot: Slot, clock: SpaceClock): Promise<SurvivingLog> {
+    const { index } = (await lookAtLog(disk)).recovery;
+    return SurvivingLog.#after(Math.max(restoredSlot, index.compactedUpTo), index, disk, clock);
+  }
+
+  static #after(heldUpTo: Slot, index: SlotIndex, disk: Disk, clock: SpaceClock): SurvivingLog {
     index.compact(heldUpTo);
     const chosenUpTo = index.chosenAfter(heldUpTo);
     const segments = new SegmentFiles(disk, SEGMENT_BYTES, new DiskSpace(clock), () => {});

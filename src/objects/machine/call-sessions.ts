@@ -103,6 +103,12 @@ export class CallSessions {
   }
 }
 
+/** The sessions still know which calls have run, and keep their digest. */
+export function dropOutcomes({ byNode }: SavedSessions): void {
+  for (const { outcomes } of byNode.values())
+    for (const number of outcomes.keys()) outcomes.set(number, DROPPED);
+}
+
 function isDropped(outcome: Packed): boolean {
   return outcome instanceof Uint8Array && outcome.length === 0;
 }

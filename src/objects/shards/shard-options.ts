@@ -53,6 +53,10 @@ export function shardSettingsOf(
       `${unused} needs at least two shards: remove it, or add an option such as shards: 12`,
     );
   }
+  if (options.backups?.logEveryMs !== undefined)
+    throw new TypeError(
+      "backups.logEveryMs does not work with several shards, whose logs cannot be rewound to one moment: remove it, and lower backups.everyMs instead",
+    );
   checkCount("copies", copies, 7);
   if (threads !== undefined) checkCount("threads", threads, shards);
   if (typeof zone !== "string") throw new TypeError(`zone must be a string, not ${shown(zone)}`);

@@ -101,7 +101,7 @@ export const STOPPED_PREFIX = "stopped ";
 export const PIN_PREFIX = "pinned ";
 export const RECEIPT_PREFIX = "received ";
 
-/** Whether the note says only what the leaders of its shard have lately been through. No backup has those. */
+/** Whether the note says only what the leaders of its shard have lately been through. Regrouping drops those. */
 export function isTransientNote(id: string): boolean {
   return id.startsWith(ATTEMPTS_PREFIX) || id.startsWith(STOPPED_PREFIX);
 }

@@ -9,7 +9,7 @@ import { generateIdentity, identityToRecipient } from "age-encryption";
 import { kvCluster } from "../../../test/support/kv-cluster.js";
 import { MemoryLedger } from "../../../test/support/memory-ledger.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
-import type { BackupOwner } from "../../library/node/backup/series.js";
+import type { BackupOwner } from "../../library/node/backup/plan.js";
 import type { StateSnapshot } from "../../library/replica/status.js";
 import { backupDirectory } from "./backup-directory.js";
 import { checkBackup } from "./backup-file.js";

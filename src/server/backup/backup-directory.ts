@@ -2,12 +2,9 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import {
-  type BackupFormat,
-  type BackupOwner,
-  type BackupPlan,
-  BackupSeries,
-} from "../../library/node/backup/series.js";
+import { NodeMedium } from "../../library/node/backup/medium.js";
+import type { BackupFormat, BackupOwner, BackupPlan } from "../../library/node/backup/plan.js";
+import { BackupSeries } from "../../library/node/backup/series.js";
 import { backupPieces } from "../kv/persistence/backup-format.js";
 import type { Backup } from "./backup-file.js";
 
@@ -22,7 +19,7 @@ export function backupDirectory(
       lentPieces,
       createHash("sha256"),
     );
-  return new BackupSeries(plan, owner, { piecesOf, check: checkInThread }, warn);
+  return new BackupSeries(plan, owner, new NodeMedium(plan, owner, { piecesOf, check: checkInThread }), warn);
 }
 
 async function checkInThread(path: string, signal: AbortSignal): Promise<Pick<Backup, "revision" | "bytes">> {

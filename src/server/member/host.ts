@@ -2,8 +2,8 @@
 // draws a random number or touches a file of its own, so the simulated server runs the member that we ship.
 
 import type { Clock } from "../../base/clock.js";
+import type { BackupOwner, BackupPlan } from "../../library/node/backup/plan.js";
 import type { Directory } from "../../library/node/backup/scheduled-backups.js";
-import type { BackupOwner, BackupPlan } from "../../library/node/backup/series.js";
 import type { DataDirectory } from "../../library/node/directory/set-aside.js";
 import type { Platform } from "../../library/node/platform.js";
 import type { Ask } from "../../library/replica/startup/asking.js";

@@ -9,8 +9,8 @@ import {
   type StartedReplica,
   startReplica,
 } from "../../library/create-replica.js";
+import type { BackupPlan } from "../../library/node/backup/plan.js";
 import { ScheduledBackups } from "../../library/node/backup/scheduled-backups.js";
-import type { BackupPlan } from "../../library/node/backup/series.js";
 import { diskTimes } from "../../library/node/directory/disk-times.js";
 import type { Logger } from "../../library/replica/status.js";
 import { type ApiOptions, type AuthOptions, type EtcdApi, startEtcdApi } from "../etcd/api.js";
@@ -80,6 +80,7 @@ export class Member {
         platform: host.platform,
         acknowledged,
         needsTime: true,
+        archivesLog: plan.backups?.logEveryMs !== undefined,
         wording: serverWording(this.#names),
       },
       {

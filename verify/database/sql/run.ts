@@ -7,7 +7,10 @@ import { join } from "node:path";
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { Topic } from "../../../src/library/replica/calls/questions.js";
+import { MemoryDisk } from "../../../src/library/wal/memory-disk.js";
 import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
+import { openPageMachine } from "../../../test/support/page-cluster.js";
+import { MemoryPageDisk } from "../../../test/support/page-disk.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { injects } from "../../search/current-run.js";
 import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
@@ -20,7 +23,13 @@ import { WATCHED_VIEW } from "./watchers.js";
 const CLIENTS = 5;
 const FAULTS = 4;
 
-export function run(stage: Stage): Promise<void> {
+export async function run(stage: Stage): Promise<void> {
+  await serveClients(stage);
+  const subject = { open: () => openPageMachine(new MemoryPageDisk(new MemoryDisk()), stage.world.sizes) };
+  (await stage.archive.finish(subject, { hasRightClocks: true })).forEach(stage.reach);
+}
+
+function serveClients(stage: Stage): Promise<void> {
   const { world, servers, statements, reach } = stage;
   const clients = Array.from({ length: CLIENTS }, (_, number) => new Client(stage, number));
   const actOnce = (): Promise<unknown> => Promise.all(clients.map((client) => actSomewhere(stage, client)));

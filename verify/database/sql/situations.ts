@@ -1,10 +1,13 @@
 // What a campaign of the search `database` must come across, or it has not tried what it claims to.
+
+import { ARCHIVE_SITUATIONS } from "../../archive/situations.js";
 import { FAULT_SITUATIONS } from "../faults.js";
 import { MACHINE_SITUATIONS } from "../machine-checks.js";
 
 export const SQL_SITUATIONS = [
   ...FAULT_SITUATIONS,
   ...MACHINE_SITUATIONS,
+  ...ARCHIVE_SITUATIONS,
   "a read runs in place",
   "a read runs in a worker",
   "transactions share an entry",

@@ -12,6 +12,8 @@ import { SimulatedThreads } from "../../../src/database/threads/threads-for-test
 import { Failure, TestClient } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import { HranaService } from "../../../src/sqlite/shared/hrana/service.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
+import { ArchiveCheck } from "../../archive/archive-check.js";
+import { archiveTo } from "../../archive/cluster.js";
 import { Dice } from "../../server/world/dice.js";
 import { Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import { watchMachine } from "../machine-checks.js";
@@ -57,6 +59,7 @@ export class Stage {
   readonly dice: Dice;
   readonly world: PageCluster;
   readonly faults: Faults;
+  readonly archive: ArchiveCheck;
   readonly history: History;
   readonly statements: Statements;
   readonly watchers: Watchers = new Watchers(this);
@@ -71,11 +74,13 @@ export class Stage {
 
   constructor(seed: number) {
     this.dice = new Dice(seed + 2 ** 32);
+    this.archive = new ArchiveCheck(seed);
     const onStart = (life: PageLife): void => void this.servers.set(life.id, this.#assemble(life));
     this.world = new PageCluster({
       seed,
       sizes: tinySizes(this.dice),
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
+      archivesLog: this.archive.isOn,
       onStart,
     });
     this.faults = new Faults(this.world, this.dice, this.reach);
@@ -100,6 +105,9 @@ export class Stage {
     const { dice, world } = this;
     const { replica, pages } = life;
     watchMachine(world, life, this.reach);
+    const { store, past, plan, isOn } = this.archive;
+    past.follow(life.machine, () => world.time.wallNow());
+    if (isOn) archiveTo(store, past, replica, plan);
     const threads = new SimulatedThreads({
       clock: replica.clock,
       random: new Random(dice.below(2 ** 32)),

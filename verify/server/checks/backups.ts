@@ -3,6 +3,7 @@
 import { concatBytes } from "../../../src/base/bytes.js";
 import { sleep } from "../../../src/base/wait.js";
 import type { Directory } from "../../../src/library/node/backup/scheduled-backups.js";
+import type { BackupSeries } from "../../../src/library/node/backup/series.js";
 import { Backup } from "../../../src/library/replica/snapshots/backup.js";
 import { MemoryDisk } from "../../../src/library/wal/memory-disk.js";
 import { KvMachine } from "../../../src/server/kv/machine.js";
@@ -102,4 +103,13 @@ export class Backups {
     }
     await store.close();
   }
+}
+
+/** Each backup that `checked` has taken is followed by one in the `series`, which has an archive. */
+export function withSeries(checked: Directory, series: BackupSeries): Directory {
+  return {
+    open: checked.open,
+    openArchive: (signal) => series.openArchive(signal),
+    save: (...backup) => checked.save(...backup).then(() => series.save(...backup)),
+  };
 }

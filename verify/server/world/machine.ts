@@ -178,7 +178,10 @@ export class Machine {
         ...(settings.hasUserLimits && USER_LIMITS),
       },
       compaction: retentionMs === 0 ? null : { mode: "periodic", periodMs: retentionMs },
-      backups: backupMs === 0 ? null : { directory: "backups", intervalMs: backupMs, keep: 1 },
+      backups:
+        backupMs === 0
+          ? null
+          : { directory: "backups", keep: 1, ...this.#site.observer.archivePlan, intervalMs: backupMs },
     };
   }
 

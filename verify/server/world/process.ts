@@ -3,6 +3,7 @@
 import { hostPortText } from "../../../src/base/host-port.js";
 import { sleep } from "../../../src/base/wait.js";
 import { StateCorrupt } from "../../../src/library/machine/machine.js";
+import type { BackupOwner, BackupPlan } from "../../../src/library/node/backup/plan.js";
 import type { Directory } from "../../../src/library/node/backup/scheduled-backups.js";
 import { assertNoRemains } from "../../../src/library/node/directory/whole-directory.js";
 import type { Platform } from "../../../src/library/node/platform.js";
@@ -36,7 +37,9 @@ const MEMORY_LIMIT = 1 << 30;
 export interface Observer {
   /** Is given each store when it is opened. */
   follow(name: string, store: KvMachine): void;
-  backupDirectory(life: ProcessLife): Directory;
+  backupDirectory(life: ProcessLife, plan: BackupPlan, owner: BackupOwner): Directory;
+  /** Set if members with scheduled backups also archive their log. */
+  readonly archivePlan?: BackupPlan | undefined;
 }
 
 /** What a process needs of its machine. */
@@ -184,7 +187,7 @@ export class Process {
       openStore: () => this.#openStore(),
       storeRoom: async () => ({ usedBytes: this.#machine.medium.records.bytes, freeBytes: 1 << 30 }),
       storeBytesOnDisk: async () => this.#machine.medium.records.bytes,
-      backupDirectory: () => observer.backupDirectory(life),
+      backupDirectory: (plan, owner) => observer.backupDirectory(life, plan, owner),
       listen: async (api) => {
         this.api = api;
         return { addresses: [this.#machine.address], close: () => api.close(this.#closePort()) };

@@ -133,6 +133,9 @@ spec:
             {{- end }}
             - --backup-interval={{ .Values.backup.interval }}
             - --backup-keep={{ .Values.backup.keep }}
+            {{- with .Values.backup.logInterval }}
+            - --backup-log-interval={{ . }}
+            {{- end }}
             {{- end }}
             {{- range .Values.extraArgs }}
             - {{ quote . }}

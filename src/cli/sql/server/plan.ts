@@ -49,6 +49,7 @@ export function planServer(settings: AllSettings, environment: Environment): Sql
         to: backups.directory,
         everyMs: backups.intervalMs,
         keep: backups.keep,
+        ...(backups.logEveryMs && { logEveryMs: backups.logEveryMs }),
         recipients: backups.recipients?.length ? backups.recipients : undefined,
       },
     }),

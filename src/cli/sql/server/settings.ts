@@ -56,6 +56,7 @@ export const SQL_SETTINGS: readonly Setting[] = [
   shared("backup-dir"),
   shared("backup-interval"),
   shared("backup-keep"),
+  shared("backup-log-interval"),
   shared("backup-recipient"),
   own("busy-timeout", "duration", "how long a writer waits for the others", "15s"),
   own("idle-transaction-timeout", "duration", "how long a transaction that may write can be silent", "5s"),

@@ -75,3 +75,16 @@ export function applyPatches(
   }
   return blocks;
 }
+
+/** The new bytes in `patches`, each with their offset in their block. */
+export function* rangesIn(
+  patches: Uint8Array,
+): Generator<{ readonly offset: number; readonly bytes: Uint8Array }> {
+  for (const reader = new ByteReader(patches); !reader.atEnd && !reader.failed; ) {
+    // The number and the checksum of the block.
+    reader.varint();
+    reader.u32();
+    for (let bytes = reader.bytes(); bytes.length > 0; bytes = reader.bytes())
+      yield { offset: reader.varint(), bytes };
+  }
+}

@@ -26,12 +26,29 @@ export interface BackupReport {
   readonly ownAt: number;
   /** Of its last failure, unless a backup has succeeded since. */
   readonly failedAt: number;
+  /** Only from a member that archives the log, which it does once all members know this field. */
+  readonly archive?: ArchiveProgress | undefined;
+}
+
+/** What a member knows about the cluster's archive. */
+export interface ArchiveProgress {
+  /** Its last slot; 0 if none is known. */
+  readonly upTo: number;
+  /** How long ago it last lacked nothing. */
+  readonly ageMs: number;
+}
+
+/** The progress is that of the member with the turn. */
+export interface ArchiveTurn extends ArchiveProgress {
+  readonly isYours: boolean;
 }
 
 export interface BackupTurn {
   readonly isYours: boolean;
   /** What each member knows about the cluster's last backup. */
   readonly lastTimes: readonly number[];
+  /** Only for a report with `archive`, and only once the leader has decided. */
+  readonly archive?: ArchiveTurn;
 }
 
 /** Any member may lead, so this is for all of them, including witnesses and those without a backup directory. */
@@ -43,27 +60,46 @@ export function assignBackupTurns(
     const all = [...recent.values()].sort(byClaim);
     const isYours = report.isDue && all[0]!.id === report.id && listenedMs >= LISTEN_MS;
     if (isYours) recent.set(report.id, { ...report, activity: Activity.saving });
-    return encode([Number(isYours), ...all.map(({ lastAt }) => lastAt)]);
+    const numbers = [Number(isYours), ...all.map(({ lastAt }) => lastAt)];
+    if (report.archive === undefined) return encode(numbers);
+    // Until all have reported, nobody gets the turn for the archive, and nobody loses it.
+    const isDecided = listenedMs >= LISTEN_MS;
+    const { id, archive = report.archive } = all.find((each) => each.archive !== undefined) ?? report;
+    return encode([isDecided ? id : 0, archive.upTo, archive.ageMs, ...numbers]);
   });
 }
 
 /** The turn stays with one member while it can, so that directories that are not shared do not all fill up. */
 function byClaim(a: BackupReport, b: BackupReport): number {
-  return b.activity - a.activity || a.failedAt - b.failedAt || b.ownAt - a.ownAt || a.id - b.id;
+  const archives = ({ archive }: BackupReport): number => Number(archive !== undefined);
+  return (
+    b.activity - a.activity ||
+    a.failedAt - b.failedAt ||
+    archives(b) - archives(a) ||
+    b.ownAt - a.ownAt ||
+    a.id - b.id
+  );
 }
 
-export function encodeReport({ id, activity, isDue, lastAt, ownAt, failedAt }: BackupReport): Uint8Array {
-  return encode([id, activity, Number(isDue), lastAt, ownAt, failedAt]);
+export function encodeReport(report: BackupReport): Uint8Array {
+  const { id, activity, isDue, lastAt, ownAt, failedAt, archive } = report;
+  const progress = archive === undefined ? [] : [archive.upTo, archive.ageMs];
+  return encode([id, activity, Number(isDue), lastAt, ownAt, failedAt, ...progress]);
 }
 
 function decodeReport(bytes: Uint8Array): BackupReport {
-  const [id = 0, activity = 0, isDue, lastAt = 0, ownAt = 0, failedAt = 0] = decode(bytes);
-  return { id, activity, isDue: isDue === 1, lastAt, ownAt, failedAt };
+  const [id = 0, activity = 0, isDue, lastAt = 0, ownAt = 0, failedAt = 0, upTo, ageMs = 0] = decode(bytes);
+  const archive = upTo === undefined ? undefined : { upTo, ageMs };
+  return { id, activity, isDue: isDue === 1, lastAt, ownAt, failedAt, archive };
 }
 
-export function decodeTurn(bytes: Uint8Array): BackupTurn {
-  const [isYours, ...lastTimes] = decode(bytes);
-  return { isYours: isYours === 1, lastTimes };
+/** `report` is the one that this answers. */
+export function decodeTurn(bytes: Uint8Array, report: BackupReport): BackupTurn {
+  const numbers = decode(bytes);
+  const [archiver = 0, upTo = 0, ageMs = 0] = report.archive === undefined ? [] : numbers.splice(0, 3);
+  const [isYours, ...lastTimes] = numbers;
+  const archive = archiver !== 0 && { archive: { isYours: archiver === report.id, upTo, ageMs } };
+  return { isYours: isYours === 1, lastTimes, ...archive };
 }
 
 function encode(numbers: readonly number[]): Uint8Array {

@@ -14,8 +14,10 @@ import { SEED } from "../../../../test/support/seeded.js";
 import { Dice } from "../../../../verify/server/world/dice.js";
 import { PATIENCE } from "../s3/request.js";
 import { type Fill, writeChecked } from "./local-files.js";
+import { NodeMedium } from "./medium.js";
 import { saveAt, withPlainFile } from "./places.js";
-import { type BackupFormat, BackupSeries } from "./series.js";
+import type { BackupFormat } from "./plan.js";
+import { BackupSeries } from "./series.js";
 
 const SEEDS = Number(process.env.SEEDS ?? 40);
 const JOBS = 16;
@@ -253,7 +255,7 @@ class Run {
     const { ledger } = job.cluster;
     const owner = { clusterId: "1", diskIds: ["a"], replica: job.member, dataDir: "", ledger };
     const plan = { directory: this.#place, intervalMs: HOUR_MS, keep: this.#keep };
-    const series = new BackupSeries(plan, owner, format, () => {});
+    const series = new BackupSeries(plan, owner, new NodeMedium(plan, owner, format), () => {});
     if (job.kind === "restart") return this.#checkCounted(job, await series.open(NEVER));
     const none = Readable.from([]);
     await series.save(job.at, async () => ({ slot: 1, bytes: 1, pieces: none, lentPieces: none }), NEVER);

@@ -1,7 +1,9 @@
 // Where backups are kept: in a directory, or under a prefix in an object store.
 import { createHash } from "node:crypto";
 import type { PlatformSignal } from "../../../base/cancel.js";
+import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
 import type { CredentialsProvider } from "../s3/credentials-option.js";
+import type { PieceStore } from "./archive/piece-store.js";
 import { chunksOf } from "./local-files.js";
 import type { NamedBackup } from "./names.js";
 
@@ -22,6 +24,8 @@ export interface Copy {
 }
 
 export interface Destination {
+  /** The archive of the log. */
+  readonly pieces: PieceStore;
   /** The path or URL. */
   placeOf(name: string): string;
   list(): Promise<StoredBackup[]>;
@@ -48,6 +52,12 @@ export interface Access {
 }
 
 export const DIFFERS = "what was read back differs from what was written; check the storage, and save again";
+
+/** Why something could not be stored in `place`, for an alarm. */
+export function causeOfFailure(error: Error, place: string): string {
+  const ofFile = fileErrorIn(error);
+  return ofFile === null ? error.message : causeAndWayOut(ofFile, place, false);
+}
 
 /** Of a file, encrypted if there are recipients. */
 export function copyOf(file: string, recipients: readonly string[]): Copy {

@@ -1,10 +1,14 @@
 // Backups under a prefix in an object store. There are no renames, so an upload has its name before it is verified.
 // Rule: a mark says so from before the upload until it has been read back, whenever the writer may crash.
+
+import { buffer } from "node:stream/consumers";
 import { randomHex } from "../random-hex.js";
 import { Bucket } from "../s3/bucket.js";
 import { PATIENCE } from "../s3/request.js";
 import { StoreError } from "../s3/store-error.js";
 import { parseS3Url } from "../s3/url.js";
+import { PIECES_FOLDER } from "./archive/piece-names.js";
+import type { PieceStore } from "./archive/piece-store.js";
 import {
   type Access,
   type Chunks,
@@ -33,6 +37,7 @@ const ABANDONED_MS = 24 * 3_600_000;
 const REPLACING_TRIES = 3;
 
 export class InBucket implements Destination {
+  readonly pieces: PieceStore;
   readonly #folder: string;
   readonly #prefix: string;
   readonly #bucket: Bucket;
@@ -46,6 +51,7 @@ export class InBucket implements Destination {
     this.#bucket = new Bucket(bucket, process.env, PATIENCE, warn, credentials);
     this.#signal = signal;
     this.#warn = warn;
+    this.pieces = piecesUnder(this.#bucket, `${key}${PIECES_FOLDER}/`, signal);
   }
 
   placeOf(name: string): string {
@@ -184,6 +190,22 @@ export class InBucket implements Destination {
       return false;
     }
   }
+}
+
+function piecesUnder(bucket: Bucket, folder: string, signal: AbortSignal | undefined): PieceStore {
+  return {
+    list: async (prefix) =>
+      (await bucket.list(folder + prefix, signal)).map((key) => key.slice(folder.length)),
+    read: (name) =>
+      buffer(bucket.read(folder + name, signal)).catch((error: unknown) => {
+        // No range fits an object that has lost all its bytes.
+        if (error instanceof StoreError && ["NoSuchKey", "404", "InvalidRange"].includes(error.code))
+          return null;
+        throw error;
+      }),
+    write: (name, bytes) => bucket.put(folder + name, bytes, signal),
+    delete: (name) => bucket.delete(folder + name, signal),
+  };
 }
 
 function differs(): StoreError {

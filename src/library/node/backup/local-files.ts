@@ -35,15 +35,33 @@ export function writeChecked<T>(
   check: (path: string) => Promise<T>,
 ): Promise<T> {
   return withPart(path, ifTaken, async (part) => {
-    const file = await open(part, "wx", 0o600);
-    try {
-      await fill((piece) => file.writeFile(piece));
-      await file.sync();
-    } finally {
-      await file.close();
-    }
+    await writeSynced(part, fill);
     return check(part);
   });
+}
+
+/** For a name that follows from the content, so that a file which has it already may be replaced. */
+export async function writeUnique(path: string, bytes: Uint8Array): Promise<void> {
+  const part = partNameOf(path);
+  await deletingAfter(part, async () => {
+    await writeSynced(part, (write) => write(bytes));
+    await renameFile(part, path);
+  });
+  await syncDirectory(dirname(path));
+}
+
+async function writeSynced(path: string, fill: Fill): Promise<void> {
+  const file = await open(path, "wx", 0o600);
+  try {
+    await fill((piece) => file.writeFile(piece));
+    await file.sync();
+  } finally {
+    await file.close();
+  }
+}
+
+function partNameOf(path: string): string {
+  return `${path}.${randomHex(4)}.part`;
 }
 
 /** `make` creates, syncs and verifies a file beside `path`, which then gets that name. */
@@ -53,7 +71,7 @@ export async function withPart<T>(
   make: (part: string) => Promise<T>,
 ): Promise<T> {
   await deleteAbandonedParts(path);
-  const part = `${path}.${randomHex(4)}.part`;
+  const part = partNameOf(path);
   const bornBefore = await birthOf(path);
   const made = await deletingAfter(part, async () => {
     const result = await make(part);

@@ -28,6 +28,10 @@ export function backupName(
   return `${NAME_START}${time}${by ? `-${by.series}-${by.replica}` : ""}.snap${isEncrypted ? ".age" : ""}`;
 }
 
+export function isEncryptedName(name: string): boolean {
+  return name.endsWith(".age");
+}
+
 /** Null for any other name. */
 export function parseBackupName(name: string): NamedBackup | null {
   const [match, year, month, day, hour, minute, second, series, replica = 0] = NAME.exec(name) ?? [];

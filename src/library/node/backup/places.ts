@@ -138,17 +138,18 @@ function choicesOf(from: Destination, backups: readonly NamedBackup[]): string {
   return lines.sort().slice(-SHOWN_CHOICES).join("");
 }
 
-async function* plainChunksOf(
-  place: string,
-  { path, option, ...access }: Reading,
-): AsyncGenerator<Uint8Array> {
-  const from = await openDestination(dirname(place), access);
+export async function* plainChunksOf(place: string, reading: Reading): AsyncGenerator<Uint8Array> {
+  const from = await openDestination(dirname(place), reading);
   const read = (): Chunks => from.read(basename(place));
   const form = await formOf(read());
   if (form === "plain") return yield* read();
+  yield* decryptedWith(reading, form === "armored" ? unarmored(read()) : read(), place);
+}
+
+export async function* decryptedWith({ path, option }: Reading, chunks: Chunks, place: string): Chunks {
   if (path === undefined)
     throw new BadBackup(`${place} is encrypted: give the file with its secret key in ${option}`);
-  yield* (await import("./age.js")).decrypted(form === "armored" ? unarmored(read()) : read(), path, place);
+  yield* (await import("./age.js")).decrypted(chunks, path, place);
 }
 
 async function isEncryptedFile(path: string): Promise<boolean> {
@@ -173,7 +174,7 @@ async function formOf(chunks: Chunks): Promise<"plain" | "encrypted" | "armored"
 }
 
 /** Turns failures of the store, and of the disk with `file`, into `BadBackup`. */
-function failedAt(place: string, file = place): (error: unknown) => never {
+export function failedAt(place: string, file = place): (error: unknown) => never {
   return (error) => {
     if (error instanceof StoreError) throw new BadBackup(`${place}: ${error.message}`, { cause: error });
     const ofFile = fileErrorIn(error);

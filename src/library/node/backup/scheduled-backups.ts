@@ -1,13 +1,18 @@
 // Takes a backup when one is due and it is this member's turn, and keeps track of the age of the cluster's last one.
 // The schedule follows from the names of the verified files, so it survives restarts.
+
+import { assert } from "../../../base/assert.js";
 import { every } from "../../../base/wait.js";
 import { REPORT_MS, reportToLeader } from "../../replica/calls/leader-reports.js";
 import type { Clock } from "../../replica/ports.js";
+import type { ExecutedLog } from "../../replica/state/executed-log.js";
 import type { Logger, StateSnapshot } from "../../replica/status.js";
-import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
+import { Archiver } from "./archive/archiver.js";
 import { Activity, BACKUPS, decodeTurn, encodeReport } from "./backup-turns.js";
+import { causeOfFailure } from "./destination.js";
 import { SKEW_MS } from "./names.js";
-import type { BackupPlan, BackupSeries } from "./series.js";
+import type { BackupPlan, OnStored } from "./plan.js";
+import type { BackupSeries } from "./series.js";
 
 /** After a failure a member pauses for this long, or for the interval if that is shorter. */
 const RETRY_MS = 60_000;
@@ -17,11 +22,13 @@ const STUCK_MS = 3_600_000;
 const GRACE_MS = 15_000;
 
 export type Directory = Pick<BackupSeries, "open" | "save"> &
-  Partial<Pick<BackupSeries, "checkPredecessors">>;
+  Partial<Pick<BackupSeries, "checkPredecessors" | "openArchive">>;
 
 export interface BackupPorts {
   readonly replica: {
     readonly isLearner: boolean;
+    readonly executedLog: ExecutedLog | null;
+    readonly crashed: Promise<Error>;
     status(): { readonly id: number; readonly isServing: boolean };
     catchUp(): Promise<void>;
     snapshot(): Promise<StateSnapshot>;
@@ -44,6 +51,8 @@ export class ScheduledBackups {
   readonly #startedAt: number;
   readonly #stopTicks: () => void;
   #directory: Directory | null = null;
+  /** Null until there is a directory, and if the log is not archived. */
+  #archiver: Archiver | null = null;
   /** Opening the directory or saving a backup, with the monotonic time of its start. */
   #work: { readonly done: Promise<void>; readonly since: number; readonly isSaving: boolean } | null = null;
   #failure: { readonly at: number; readonly text: string } | null = null;
@@ -77,13 +86,24 @@ export class ScheduledBackups {
     return this.#lastAt;
   }
 
+  /** How long ago the archive last lacked nothing; undefined if there is none. It is 0 while none is expected. */
+  get archiveAgeMs(): number | undefined {
+    return this.#plan.logEveryMs === undefined ? undefined : (this.#activeArchiver?.ageMs ?? 0);
+  }
+
+  /** As with backups, nothing from the time of a migration could be restored. */
+  get #activeArchiver(): Archiver | null {
+    return Number.isFinite(this.intervalMs) ? this.#archiver : null;
+  }
+
   alarms(): string[] {
-    return [this.#overdueText(), this.#failure?.text, this.#predecessorAlarm].filter(
+    const ofArchive = this.#activeArchiver?.alarms() ?? [];
+    return [this.#overdueText(), this.#failure?.text, this.#predecessorAlarm, ...ofArchive].filter(
       (text) => text !== undefined,
     );
   }
 
-  /** Abandons a backup in progress, and resolves when its file is deleted. */
+  /** Abandons a backup in progress, and resolves when its file is deleted. The archive ends with the replica. */
   async stop(): Promise<void> {
     this.#stopping.abort();
     this.#stopTicks();
@@ -104,9 +124,23 @@ export class ScheduledBackups {
       if (directory === null) return;
       this.#directory = directory;
       this.#begin(false, () => this.#open(directory));
+      this.#archiver = this.#archiverFor(directory);
     }
+    if (this.#activeArchiver === null) this.#archiver?.rest();
+    else this.#activeArchiver.tick();
     void this.#report(this.#directory);
     if (this.#ports.clock.now() >= this.#lookAt) this.#looking = this.#lookForPredecessors(this.#directory);
+  }
+
+  #archiverFor(directory: Directory): Archiver | null {
+    if (this.#plan.logEveryMs === undefined) return null;
+    const { replica, clock, logger } = this.#ports;
+    const log = replica.executedLog;
+    const open = directory.openArchive?.bind(directory);
+    assert(log !== null && open !== undefined, "the replica and the directory support an archive");
+    const archiver = new Archiver(this.#plan, { log, clock, logger, open, catchUp: () => replica.catchUp() });
+    void replica.crashed.then(() => archiver.abort());
+    return archiver;
   }
 
   async #lookForPredecessors(directory: Directory): Promise<void> {
@@ -134,18 +168,20 @@ export class ScheduledBackups {
 
   async #report(directory: Directory): Promise<void> {
     const { replica } = this.#ports;
-    const report = encodeReport({
+    const ofBackups = {
       id: replica.status().id,
       activity: this.#activity(),
       isDue: this.#isDue(),
       lastAt: this.#lastAt,
       ownAt: this.#ownAt,
       failedAt: this.#failure?.at ?? 0,
-    });
+    };
+    const report = this.#archiver?.addTo(ofBackups) ?? ofBackups;
     // Without a leader there are no backups, which the alarm reports in time.
-    const answer = await reportToLeader(replica, BACKUPS, report);
+    const answer = await reportToLeader(replica, BACKUPS, encodeReport(report));
     if (answer === null || this.#stopping.signal.aborted) return;
-    const { isYours, lastTimes } = decodeTurn(answer);
+    const { isYours, lastTimes, archive } = decodeTurn(answer, report);
+    if (archive !== undefined) this.#archiver?.onTurn(archive);
     this.#learn(lastTimes);
     if (isYours && this.#isDue()) this.#begin(true, () => this.#save(directory));
   }
@@ -167,7 +203,9 @@ export class ScheduledBackups {
     const { clock, migration } = this.#ports;
     if (this.#activity() !== Activity.idle) return false;
     if (migration()?.isDone && this.#lastAt < this.#beforeCutoverAt) return true;
-    return clock.wallNow() - this.#lastAt >= this.intervalMs;
+    // Names have whole seconds.
+    const pauseMs = this.#activeArchiver?.wantsBackup === true ? 1000 : this.intervalMs;
+    return clock.wallNow() - this.#lastAt >= pauseMs;
   }
 
   #begin(isSaving: boolean, work: () => Promise<void>): void {
@@ -190,7 +228,9 @@ export class ScheduledBackups {
     const at = Math.floor(clock.wallNow() / 1000) * 1000;
     // After this, the state has every write that was acknowledged before the time in the name.
     await replica.catchUp();
-    const saved = await directory.save(at, snapshot, this.#stopping.signal);
+    const save = (onStored?: OnStored): Promise<object> =>
+      directory.save(at, snapshot, this.#stopping.signal, onStored);
+    const saved = await (this.#archiver?.aroundBackup(save) ?? save());
     this.#ownAt = at;
     this.#failure = null;
     this.#learn([at]);
@@ -200,9 +240,7 @@ export class ScheduledBackups {
   #fail(error: Error): void {
     if (this.#stopping.signal.aborted) return;
     const { directory } = this.#plan;
-    const ofFile = fileErrorIn(error);
-    const cause = ofFile === null ? error.message : causeAndWayOut(ofFile, directory, false);
-    const text = `cannot save a backup in ${directory}: ${cause}`;
+    const text = `cannot save a backup in ${directory}: ${causeOfFailure(error, directory)}`;
     if (text !== this.#failure?.text) this.#ports.logger.warn({}, text);
     this.#failure = { at: Math.floor(this.#ports.clock.wallNow()), text };
   }

@@ -1,116 +1,113 @@
 // The scheduled backups of one cluster, in a place that other members, clusters and programs may use too. Rules: only
-// verified backups that this cluster owns count towards `keep`, only what it owns is deleted, and with recipients no
-// plain text gets there.
+// verified backups that this cluster owns count towards `keep`, and only what it owns is deleted.
 
-import { readdir, rm, stat, statfs } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
 import type { PlatformSignal } from "../../../base/cancel.js";
 import { messageOf } from "../../../base/thrown.js";
-import type { StateSnapshot } from "../../replica/status.js";
-import { causeAndWayOut, fileErrorIn } from "../directory/file-errors.js";
-import { randomHex } from "../random-hex.js";
-import type { CredentialsProvider } from "../s3/credentials-option.js";
 import { StoreError } from "../s3/store-error.js";
 import { isUrl } from "../s3/url.js";
-import { copyOf, type Destination, type StoredBackup } from "./destination.js";
-import { type Fill, NameTaken, withTemporaryFile, writeChecked } from "./local-files.js";
+import type { ArchivePlace } from "./archive/chain-writer.js";
+import { deleteOrphanedPieces } from "./archive/cleaning.js";
+import type { Destination, StoredBackup } from "./destination.js";
+import { NameTaken } from "./local-files.js";
+import type { BackupMedium } from "./medium.js";
 import { backupName, foundingSeriesOf } from "./names.js";
-import { openDestination } from "./open-destination.js";
+import type { Owned } from "./ownership.js";
 import {
   emptySeries,
   isElsewhere,
   isShared,
-  type Ledger,
   oldestFirst,
   owns,
   wholeSeries,
   withClaim,
 } from "./ownership.js";
+import type { BackupOwner, BackupPlan, OnStored, TakeSnapshot } from "./plan.js";
 import { begunEmptyText, newestOfOthers, olderOriginText } from "./predecessors.js";
 
-/** What a backup leaves free on the disk of the data directory, so that the member can go on writing. */
-const RESERVED_BYTES = 256 << 20;
 /** Two members seldom have the turn at once, and hardly ever again and again. */
 const CLAIM_TRIES = 3;
 /** An older file may have been restored on purpose, so a restart warns of it only until there are more backups. */
 const EARLY_BACKUPS = 3;
 
-export interface BackupPlan {
-  /** A path, or an `s3://` URL. */
-  readonly directory: string;
-  readonly intervalMs: number;
-  readonly keep: number;
-  /** Public keys of age. Without any, backups are not encrypted. */
-  readonly recipients?: readonly string[];
-  readonly credentials?: CredentialsProvider | undefined;
-}
-
-export interface BackupOwner {
-  readonly clusterId: string;
-  /** Of the first members. A cluster that is formed again after losing all its disks has the same id, but not these. */
-  readonly diskIds: readonly string[];
-  readonly replica: number;
-  /** Empty if the program has storage of its own. */
-  readonly dataDir: string;
-  readonly ledger: Ledger;
-}
-
-/** The files of the server and of the library differ. */
-export interface BackupFormat {
-  piecesOf(snapshot: StateSnapshot): AsyncIterable<Uint8Array>;
-  /** Rejects unless the file is intact. Resolves with facts for the log. */
-  check(path: string, signal: PlatformSignal): Promise<object>;
-}
-
-type TakeSnapshot = () => Promise<StateSnapshot>;
-
 export class BackupSeries {
   readonly #plan: BackupPlan;
   readonly #owner: BackupOwner;
-  readonly #format: BackupFormat;
+  readonly #medium: BackupMedium;
   readonly #warn: (text: string) => void;
   /** The series of 0.4.0 and earlier, which goes on after an upgrade. */
   readonly #foundingSeries: string;
-  /** How the names of this member's temporary folders begin. Null: it writes straight to the directory. */
-  readonly #staging: string | null;
   /** What the destination has warned of since it was last opened. */
   #warnings = new Set<string>();
 
-  constructor(plan: BackupPlan, owner: BackupOwner, format: BackupFormat, warn: (text: string) => void) {
+  constructor(plan: BackupPlan, owner: BackupOwner, medium: BackupMedium, warn: (text: string) => void) {
     this.#plan = plan;
     this.#owner = owner;
-    this.#format = format;
+    this.#medium = medium;
     this.#warn = warn;
     this.#foundingSeries = foundingSeriesOf(owner);
-    // A member cannot check what it has encrypted, and must not hold a snapshot open for a slow store.
-    const isStaged = isUrl(plan.directory) || (plan.recipients ?? []).length > 0;
-    this.#staging = isStaged ? `synod-backup-${this.#foundingSeries}-${owner.replica}-` : null;
   }
 
   /** Creates the directory, deletes what this member left unfinished, and returns the cluster's verified backups. */
   async open(signal: PlatformSignal): Promise<{ readonly at: number; readonly isOwn: boolean }[]> {
-    if (this.#staging !== null) await clearTemporary(this.#staging).catch(blameTemporary);
+    await this.#medium.tidy();
     const to = await this.#open(signal);
-    const listed = await to.list();
-    const { ledger, replica } = this.#owner;
-    const record = ledger.record();
-    if (record !== undefined && isElsewhere(record.site, ledger.site())) return [];
-    const owned = listed.filter((backup) => owns(record ?? wholeSeries(this.#foundingSeries), backup));
+    const { replica } = this.#owner;
+    const owned = this.#ownAmong(await to.list());
     const unfinished = owned.filter(({ isVerified }) => !isVerified);
     await this.#delete(to, unfinished);
     const verified = owned.filter(({ isVerified }) => isVerified);
     return verified.map((backup) => ({ at: backup.at, isOwn: backup.replica === replica }));
   }
 
+  async openArchive(signal: PlatformSignal): Promise<ArchivePlace> {
+    // Saving a backup gives the destination's warnings.
+    const to = await this.#medium.open({ signal, warn: () => {} });
+    const verified = this.#ownAmong(await to.list()).filter(({ isVerified }) => isVerified);
+    return {
+      backups: oldestFirst(this.#owned, verified, Number.POSITIVE_INFINITY),
+      backupTimes: this.#owned.claims.map(({ at }) => at),
+      pieces: to.pieces,
+      isEncrypted: this.#isEncrypted,
+      seal: (plain) => this.#medium.seal(plain),
+    };
+  }
+
+  get #owned(): Owned {
+    return this.#owner.ledger.record() ?? wholeSeries(this.#foundingSeries);
+  }
+
+  get #isEncrypted(): boolean {
+    return (this.#plan.recipients ?? []).length > 0;
+  }
+
+  /** A cluster that finds itself at other addresses may be a copy, and owns nothing. */
+  #ownAmong(listed: readonly StoredBackup[]): StoredBackup[] {
+    const { ledger } = this.#owner;
+    const record = ledger.record();
+    if (record !== undefined && isElsewhere(record.site, ledger.site())) return [];
+    return listed.filter((backup) => owns(this.#owned, backup));
+  }
+
   /** Saves and verifies a backup, and only then deletes the oldest. `at` is a whole second. */
-  async save(at: number, snapshot: TakeSnapshot, signal: PlatformSignal): Promise<{ readonly path: string }> {
+  async save(
+    at: number,
+    snapshot: TakeSnapshot,
+    signal: PlatformSignal,
+    onStored?: OnStored,
+  ): Promise<{ readonly path: string }> {
     const to = await this.#open(signal);
     const { replica } = this.#owner;
-    const isEncrypted = (this.#plan.recipients ?? []).length > 0;
+    let slot = 0;
+    const take: TakeSnapshot = async () => {
+      const taken = await snapshot();
+      slot = taken.slot;
+      return taken;
+    };
     const store = async (series: string): Promise<{ readonly path: string }> => {
-      const name = backupName(at, isEncrypted, { series, replica });
-      return { path: to.placeOf(name), ...(await this.#store(to, name, snapshot, signal)) };
+      const name = backupName(at, this.#isEncrypted, { series, replica });
+      const facts = await this.#medium.store(to, name, take, signal);
+      await onStored?.(name, slot);
+      return { path: to.placeOf(name), ...facts };
     };
     const series = await this.#claim(to, at, false);
     // First too, so that keeping fewer makes room on a full disk. In a bucket, only failed uploads go: its newest
@@ -137,11 +134,7 @@ export class BackupSeries {
     const origin = record.number <= EARLY_BACKUPS ? ledger.origin?.() : undefined;
     if (record.firstAt === undefined && origin === undefined) return null;
     // Opening and saving give the destination's warnings.
-    const to = await openDestination(this.#plan.directory, {
-      signal,
-      warn: () => {},
-      credentials: this.#plan.credentials,
-    });
+    const to = await this.#medium.open({ signal, warn: () => {} });
     const upTo = record.firstAt === undefined ? Number.POSITIVE_INFINITY : record.firstAt - 1;
     const newest = newestOfOthers(await to.list(), record.series, upTo);
     if (newest === undefined) return null;
@@ -160,7 +153,7 @@ export class BackupSeries {
       if (!earlier.has(text) && !current.has(text)) this.#warn(text);
       current.add(text);
     };
-    return openDestination(this.#plan.directory, { signal, warn, credentials: this.#plan.credentials });
+    return this.#medium.open({ signal, warn });
   }
 
   /** Puts the name of the next backup into the cluster's log, and returns its series. */
@@ -186,7 +179,11 @@ export class BackupSeries {
           "the members have other addresses than at the last backup, so this may be a copy of the cluster";
       // A copy from before the first backup would find the founding series, so that is only for those who have used it.
       const isNew = reason !== undefined || (record === undefined && own.length === 0);
-      const owned = withClaim(isNew ? emptySeries(randomHex(4)) : before, { at, replica }, listed);
+      const owned = withClaim(
+        isNew ? emptySeries(this.#medium.randomHex(4)) : before,
+        { at, replica },
+        listed,
+      );
       const firstAt = record === undefined && isNew && ledger.hasBegunEmpty?.() ? at : record?.firstAt;
       const isSaved = await ledger
         .save({
@@ -208,37 +205,8 @@ export class BackupSeries {
     throw new Error("other processes keep saving backups at the same time");
   }
 
-  /** Resolves with facts for the log. */
-  #store(to: Destination, name: string, snapshot: TakeSnapshot, signal: PlatformSignal): Promise<object> {
-    if (this.#staging === null) return this.#write(to.placeOf(name), snapshot, signal);
-    const { directory, recipients = [] } = this.#plan;
-    const stage = async (file: string): Promise<object> => {
-      const facts = await this.#write(file, snapshot, signal).catch(blameTemporary);
-      if (!isUrl(directory)) checkRoom((await stat(file)).size - (await this.#room(directory)), false);
-      await to.add(name, copyOf(file, recipients));
-      return facts;
-    };
-    return withTemporaryFile(stage, this.#staging).catch((error: NodeJS.ErrnoException) =>
-      error.syscall === "mkdtemp" ? blameTemporary(error) : Promise.reject(error),
-    );
-  }
-
-  async #write(path: string, take: TakeSnapshot, signal: PlatformSignal): Promise<object> {
-    const room = await this.#room(dirname(path));
-    const fill: Fill = async (write) => {
-      const snapshot = await take();
-      for await (const piece of this.#format.piecesOf(snapshot)) {
-        // Within the loop, because leaving it releases the snapshot.
-        signal.throwIfAborted();
-        checkRoom(snapshot.bytes - room, this.#staging !== null);
-        await write(piece);
-      }
-    };
-    return writeChecked(path, "refuse", fill, (part) => this.#format.check(part, signal));
-  }
-
   async #prune(to: Destination, now: number, keep: number): Promise<void> {
-    const owned = this.#owner.ledger.record() ?? wholeSeries(this.#foundingSeries);
+    const owned = this.#owned;
     const listed = await to.list();
     const verified = listed.filter(({ isVerified }) => isVerified);
     // The older backups are the other cluster's too. The next claim leaves the series.
@@ -252,6 +220,12 @@ export class BackupSeries {
       ...own.filter(({ isVerified }) => !isVerified),
       ...own.filter(({ isVerified }) => isVerified).slice(0, -keep),
     ]);
+    if (!Number.isFinite(keep)) return;
+    // Also without an archive, which may have been turned off since.
+    await deleteOrphanedPieces(to, owned).catch((error: Error) => {
+      if (error.name === "AbortError") throw error;
+      this.#warn(`cannot delete the archived log of an old backup: ${error.message}`);
+    });
   }
 
   /** Spares what another member is working on. A file that cannot be deleted must not prevent backups. */
@@ -271,39 +245,8 @@ export class BackupSeries {
     }
     for (const cause of causes) this.#warn(`cannot delete an old backup: ${cause}`);
   }
-
-  /** Unlimited on a disk of its own: filling that harms nobody, and some network file systems report no size. */
-  async #room(folder: string): Promise<number> {
-    const { dataDir } = this.#owner;
-    if (dataDir === "" || (await stat(folder)).dev !== (await stat(dataDir)).dev)
-      return Number.POSITIVE_INFINITY;
-    const { bavail, bsize } = await statfs(folder);
-    return bavail * bsize - RESERVED_BYTES;
-  }
-}
-
-function checkRoom(missingBytes: number, isTemporary: boolean): void {
-  if (missingBytes <= 0) return;
-  const otherwise = isTemporary ? "or set TMPDIR" : "keep fewer backups, or move them";
-  throw new Error(
-    `it would leave too little disk space for the data directory; free ${Math.ceil(missingBytes / 2 ** 20)} MiB, ${otherwise} to another disk`,
-  );
-}
-
-async function clearTemporary(prefix: string): Promise<void> {
-  for (const name of await readdir(tmpdir()))
-    if (name.startsWith(prefix)) await rm(join(tmpdir(), name), { recursive: true, force: true });
 }
 
 function blameLog(error: unknown): never {
   throw new Error(`its name could not be put into the cluster's log: ${messageOf(error)}`, { cause: error });
-}
-
-/** Otherwise a full disk would seem to be that of the destination. */
-function blameTemporary(error: unknown): never {
-  const ofFile = fileErrorIn(error);
-  if (ofFile === null) throw error;
-  throw new Error(
-    `it needs a temporary copy in ${tmpdir()} (TMPDIR): ${causeAndWayOut(ofFile, tmpdir(), false)}`,
-  );
 }

@@ -95,8 +95,13 @@ export class Bucket {
   }
 
   /** For an object without content. */
-  async touch(key: string, signal?: AbortSignal): Promise<void> {
-    await this.#call("PUT", key, { headers: await md5Header(new Uint8Array(0)), signal });
+  touch(key: string, signal?: AbortSignal): Promise<void> {
+    return this.put(key, new Uint8Array(0), signal);
+  }
+
+  /** In one request, so it is for an object of about one part. */
+  async put(key: string, body: Uint8Array, signal?: AbortSignal): Promise<void> {
+    await this.#call("PUT", key, { headers: await md5Header(body), body, signal });
   }
 
   /**

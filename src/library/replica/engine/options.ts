@@ -44,6 +44,8 @@ export interface TuningOptions {
   readonly segmentBytes?: number;
   /** Bytes of log that stay when it is compacted, for replicas that were away for a while; four of its files. */
   readonly tailBytes?: number;
+  /** Bytes of log that stay at most because they are not archived yet; 1 GiB. */
+  readonly mostHeldBytes?: number;
   /** A volatile machine is written to a snapshot after so many bytes of commands, or as many as it has; 32 MiB. */
   readonly snapshotBytes?: number;
   /** As `WalOptions` has it. */
@@ -64,6 +66,8 @@ export interface EngineOptions<C, R, Q, A>
   readonly leaderOptions?: LeaderOptions | undefined;
   /** For machines whose commands people edit: notes digests on disk, and compares a replay with them (C2). */
   readonly checksReplay?: boolean | undefined;
+  /** Keeps what an archive of the log needs: see `ExecutedLog`. */
+  readonly archivesLog?: boolean | undefined;
   /** False if another replica on the same machine reports wrong clocks. Default: true. */
   readonly reportsClocks?: boolean | undefined;
   /** Only with discovery. */

@@ -28,6 +28,7 @@ import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import { LogRecall } from "../snapshots/log-recall.js";
 import { LogServer } from "../snapshots/log-server.js";
 import { StateTransfer } from "../snapshots/state-transfer.js";
+import { ExecutedLog } from "../state/executed-log.js";
 import type { WitnessState } from "../state/witness-state.js";
 import type { StateSnapshot } from "../status.js";
 import { Timekeeper } from "../time/timekeeper.js";
@@ -59,6 +60,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly preferred: PreferredLeader;
   readonly keptState: KeptState;
   readonly time: Timekeeper;
+  /** Null unless the log is archived. */
+  readonly executedLog: ExecutedLog | null;
   /** The roster until one is saved. */
   readonly genesis: Genesis;
   readonly #firstRoster: Roster;
@@ -92,6 +95,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
     this.#keeper = witness === undefined ? null : this.#makeWitnessKeeper(witness);
     this.#answerWitnesses();
+    this.executedLog = this.#makeExecutedLog();
     this.#transfer = this.#makeStateTransfer();
     this.#logServer = this.#makeLogServer();
     this.#recall = this.#makeLogRecall();
@@ -108,6 +112,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   #start(): void {
     const { options, timer, events } = this.#joined.context;
+    this.executedLog?.follow();
     this.#listenToStorage();
     timer.add(this.#path);
     timer.add(this.#transfer);
@@ -264,6 +269,18 @@ export class Running<C, R, Q, A> implements Phase<C> {
     questions.answerWith(Topic.witness, async () => heldByAll(this.#core, opened, this.reconciler.isSettled));
   }
 
+  #makeExecutedLog(): ExecutedLog | null {
+    const { context, opened } = this.#joined;
+    const { archivesLog, mostHeldBytes, clock } = context.options;
+    if (archivesLog !== true || this.isWitness) return null;
+    const { executor, wal, disk, space } = opened;
+    // As for an expiry, the earlier of two clocks is not the safer one.
+    const wallNow = (): number => this.time.majorityNow();
+    const log = new ExecutedLog({ executor, wal, disk, space, clock, wallNow, mostHeldBytes });
+    this.#path.subscribe(() => log.follow());
+    return log;
+  }
+
   #makeStateTransfer(): StateTransfer<C, R, Q, A> {
     const { context, opened, peers } = this.#joined;
     const { options, proposals, timer, events } = context;
@@ -273,6 +290,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       network,
       sizes: sizesOf(options),
       tailBytes: this.isWitness ? 0 : tailBytesOf(options),
+      archived: this.executedLog,
       keep: (info) => this.#keeper!.keep(info),
       post: (event) => this.#path.post(event),
       isWanted: (from, slot) => this.#keeper?.isWanted(slot) ?? this.#divergence.isWanted(from, slot),
@@ -767,7 +785,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   async close(failure: Error | null): Promise<void> {
+    const log = failure === null ? this.executedLog : null;
     await this.#joined.close(failure, [
+      ...(log === null ? [] : [() => log.beforeClose()]),
       () => this.#divergence.close(),
       () => this.#keeper?.close(),
       () => this.#transfer.close(),

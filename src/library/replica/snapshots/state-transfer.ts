@@ -16,6 +16,7 @@ import { Scrubber } from "../health/scrubber.js";
 import type { Clock, Identity, Network } from "../ports.js";
 import type { ReplicaSizes } from "../sizes.js";
 import type { Committer } from "../state/committer.js";
+import type { ExecutedLog } from "../state/executed-log.js";
 import type { Executor } from "../state/executor.js";
 import type { StateSnapshot } from "../status.js";
 import type { SnapshotInfo } from "./format.js";
@@ -46,6 +47,8 @@ export interface StateTransferPorts {
   /** Bytes of log that stay, for replicas that were away for a while. */
   readonly tailBytes: number;
   readonly sizes: ReplicaSizes;
+  /** Set if the log is archived. */
+  readonly archived?: Pick<ExecutedLog, "releasedOf"> | null;
   post(event: Event): void;
   /** Replicas that can be asked. */
   linked(): readonly ReplicaId[];
@@ -278,7 +281,11 @@ export class StateTransfer<C, R, Q, A> {
     // What a state holds that is not the majority's nobody is shown: the log is all that there is of it here.
     if (this.#isCompacting || this.#isStopped || executor.isFenced) return;
     const safe = held.safeUpTo(committer.heldUpTo);
-    const compactable = wal.compactable(Math.min(safe, this.#sender.keepFrom), this.#tailBytes);
+    const unneeded = Math.min(safe, this.#sender.keepFrom);
+    const compactable = wal.compactable(
+      this.#ports.archived?.releasedOf(unneeded) ?? unneeded,
+      this.#tailBytes,
+    );
     const upTo = Math.max(compactable, this.#lostUpTo <= safe ? this.#lostUpTo : 0);
     if (upTo <= wal.compactedUpTo) return;
     this.#isCompacting = true;

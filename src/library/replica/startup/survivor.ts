@@ -42,24 +42,15 @@ export async function executeSurviving<C, R, Q, A>(
   const meta: StateMeta | null =
     held.slot === 0 ? { sessions: new Sessions(), noted: null } : decodeMeta(held.meta);
   if (meta === null) throw new Error("the session table in the state machine cannot be read");
-  const executor = new Executor<C, R, Q, A>({
+  // Digests depend on the protocol version, which is in the roster.
+  const start = { sessions: meta.sessions, roster: digests === undefined ? undefined : meta.roster };
+  const executor = loneExecutor(
     machine,
-    sessions: meta.sessions,
-    // Nobody waits for results.
-    self: 0,
-    incarnation: 0,
-    replies: NO_REPLIES,
-    appliedUpTo: held.slot,
-    memberships: null,
-    // Digests depend on the protocol version, which is in the roster.
-    roster: digests === undefined ? null : (meta.roster ?? null),
-    knownVersion: PROTOCOL_VERSION,
-    noted: null,
-    digestInterval: 0,
-    isCopying: () => false,
-    readChosen: (from, maxBytes) => log.read(from, maxBytes),
-    now: () => clock.now(),
-  });
+    held.slot,
+    start,
+    (from, maxBytes) => log.read(from, maxBytes),
+    clock,
+  );
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const { unmatched } = await checkReplay(executor, digests ?? [], log.acceptedUpTo, pause);
   if (unmatched !== null)
@@ -73,4 +64,31 @@ export async function executeSurviving<C, R, Q, A>(
     await pause();
   });
   return { slot: executor.appliedUpTo, meta: executor.meta() };
+}
+
+/** Executes a log outside of any cluster, on a machine that has the state after `appliedUpTo`. */
+export function loneExecutor<C, R, Q, A>(
+  machine: StateMachine<C, R, Q, A>,
+  appliedUpTo: Slot,
+  { sessions, roster }: Pick<StateMeta, "sessions" | "roster">,
+  readChosen: ReadableLog["read"],
+  clock: Clock,
+): Executor<C, R, Q, A> {
+  return new Executor({
+    machine,
+    sessions,
+    // Nobody waits for results.
+    self: 0,
+    incarnation: 0,
+    replies: NO_REPLIES,
+    appliedUpTo,
+    memberships: null,
+    roster: roster ?? null,
+    knownVersion: PROTOCOL_VERSION,
+    noted: null,
+    digestInterval: 0,
+    isCopying: () => false,
+    readChosen,
+    now: () => clock.now(),
+  });
 }

@@ -128,6 +128,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   appliedUpTo: Slot;
   /** Commands executed since the start, without duplicates. */
   executed = 0;
+  /** The size of all values that have been executed since the start. */
+  executedBytes = 0;
   revision = 0;
   listener: ExecutionListener<R> | null = null;
   /** Gets each digest that is computed. */
@@ -389,6 +391,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
       this.#follow(roster);
     }
     this.appliedUpTo = entry.slot;
+    this.executedBytes += entry.value.length;
     this.#next += 1;
     this.#queuedBytes -= entry.value.length;
     this.#slotSteps = null;

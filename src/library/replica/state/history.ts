@@ -82,7 +82,7 @@ export class History {
       [other, this],
     ] as const) {
       for (const { slot, sum } of [...one.#landmarks, one.#end]) {
-        const theirs = another.#sumAt(slot);
+        const theirs = another.sumAt(slot);
         if (theirs === sum) sameUpTo = Math.max(sameUpTo, slot);
         else if (theirs !== undefined) forkedBy = Math.min(forkedBy, slot);
       }
@@ -93,7 +93,8 @@ export class History {
     return { sameUpTo, forkedBy };
   }
 
-  #sumAt(slot: Slot): number | undefined {
+  /** Undefined unless the slot is a recent one, or a landmark. */
+  sumAt(slot: Slot): number | undefined {
     const isRecent = slot <= this.upTo && slot > this.upTo - this.#recent.length;
     return isRecent ? this.#recent[(slot - this.#recentFrom) % RECENT_SLOTS] : this.#landmarkAt(slot)?.sum;
   }

@@ -21,6 +21,7 @@ import { Regrouping } from "./regrouping.js";
 
 /** A reader that has opened the file by then can read it to its end. */
 export const SNAPSHOT_KEPT_MS = 60_000;
+const NO_META = encodeMeta({ sessions: new Sessions(), noted: null });
 
 export function snapshotExpired(): Unavailable {
   return new Unavailable("the snapshot has expired: take another, and start reading it within a minute");
@@ -93,10 +94,11 @@ export class BackupFiles {
     const { signal } = this;
     const files = await SnapshotFiles.open(await NodeDisk.open(folder));
     const merged = join(folder, "merged");
-    const { slot, caveats } = await Regrouping.into([merged], { ...this.#options, signal }, (rows) =>
-      fill(rows, folder),
-    );
-    const meta = encodeMeta({ sessions: new Sessions(), noted: null });
+    const {
+      slot,
+      caveats,
+      meta = NO_META,
+    } = await Regrouping.into([merged], { ...this.#options, signal }, (rows) => fill(rows, folder));
     const { bytes } = await files.write(slot, meta, chunksOf(merged, signal));
     await rm(merged);
     async function* read(): AsyncGenerator<Uint8Array> {

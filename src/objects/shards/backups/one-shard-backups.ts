@@ -1,5 +1,5 @@
 // The backups of a node with one shard. Its replica's snapshot is the database's file, which still has removed objects
-// in its packs and free pages, so the rows are copied out of that.
+// in its packs and free pages, so the rows are copied out of that. The copy is exact, so that it can be rewound.
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../../base/thrown.js";
@@ -43,7 +43,7 @@ export class OneShardBackups {
     return this.#files.make(async (rows, folder) => {
       const path = join(folder, "whole");
       await writeFile(path, whole.pieces);
-      await withBackup(path, (backup) => rows.add(backup.state())).catch((error: unknown) => {
+      await withBackup(path, (backup) => rows.addExactly(backup.state())).catch((error: unknown) => {
         throw this.#explained(error);
       });
       await rm(path);

@@ -6,7 +6,7 @@ import type { Clock } from "../../../base/clock.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
 import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
-import { CallSessions } from "../../machine/call-sessions.js";
+import { CallSessions, dropOutcomes } from "../../machine/call-sessions.js";
 import { type Catalog, EMPTY_CATALOG, keepingEarly } from "../../machine/catalog.js";
 import type { BackupCaveats } from "../../machine/caveats.js";
 import { Draft } from "../../machine/draft.js";
@@ -59,6 +59,8 @@ export class Regrouping {
   caveats: BackupCaveats | null = null;
   /** The label of the last source that had one. It is not passed on. */
   sourceCaveats: BackupCaveats | null = null;
+  /** Set by `addExactly`: the head of the only source. */
+  #exactHead: Head | null = null;
   #now = 0;
   #effectCount = 0;
   readonly #tools: Tools;
@@ -107,7 +109,22 @@ export class Regrouping {
   }
 
   /** `state` is the file of a database. */
-  async add(state: AsyncIterable<Uint8Array>): Promise<void> {
+  add(state: AsyncIterable<Uint8Array>): Promise<void> {
+    return this.#add(state, false);
+  }
+
+  /** For the only source of a single database. It keeps all that is needed to execute the source's log on the copy. */
+  addExactly(state: AsyncIterable<Uint8Array>): Promise<void> {
+    assert(this.#targets.length === 1 && this.slot === 0, "an exact copy has one source and one target");
+    return this.#add(state, true);
+  }
+
+  /** What the replica has saved beside the state, if this is an exact copy. */
+  get meta(): Uint8Array | undefined {
+    return this.#exactHead?.meta;
+  }
+
+  async #add(state: AsyncIterable<Uint8Array>, isExact: boolean): Promise<void> {
     const { driver, signal } = this.#tools;
     await writeFile(this.#incoming, state, { signal });
     const source = new ObjectDatabase(driver, this.#incoming, false, { loadsLater: true });
@@ -115,7 +132,11 @@ export class Regrouping {
       for (const _ of source.load()) if (this.#isTimeToPause) await this.#pause();
       const record = source.head();
       if (record === null) throw new Error("it is empty");
-      const { slot, progress, catalog, effectCount, caveats } = stateIn(record) as Head;
+      const head = stateIn(record) as Head;
+      const { slot, progress, catalog, effectCount, caveats } = head;
+      if (isExact) this.#exactHead = head;
+      // They may show the data of objects that have been removed.
+      if (head.sessions !== undefined) dropOutcomes(head.sessions);
       if (caveats !== undefined) this.sourceCaveats = caveats;
       this.catalog = merged(this.catalog, catalog);
       this.slot += slot;
@@ -133,14 +154,14 @@ export class Regrouping {
 
   /** Returns whether it is time for a pause. */
   #copy(table: keyof typeof OWNERS, row: Row): boolean {
-    if (table === "notes" && isTransientNote(row.id)) return false;
+    if (table === "notes" && isTransientNote(row.id) && this.#exactHead === null) return false;
     if (table === "notes" && row.id.startsWith(RECEIPT_PREFIX)) {
       const { channel, upTo } = stateIn(row.record) as Receipt;
       this.#receipts.set(channel, upTo);
       return false;
     }
     // The messages of a channel wait where its name belongs, until all receipts are known.
-    const target = this.#targetOf(OWNERS[table](row));
+    const target = this.#targetOf(this.#targets.length === 1 ? "" : OWNERS[table](row));
     // An object is packed when it is next changed.
     (table === "objects" ? target.database.objects.rows : target.database[table]).put(row);
     target.digest = (target.digest + row.sum) | 0;
@@ -185,11 +206,11 @@ export class Regrouping {
     return this.#tools.clock.now() - this.#pausedAt >= TURN_MS;
   }
 
-  /** Ballots, batches and the sessions of calls mean nothing in another cluster, so they are left out. */
+  /** Ballots, batches and the sessions of calls mean nothing in another cluster, so only an exact copy has them. */
   #commit({ database, digest }: ObjectStore): void {
     const { slot, catalog, caveats } = this;
     const progress = encodeProgress({ ...NO_PROGRESS, now: this.#now });
-    const head: Head = {
+    const head: Head = this.#exactHead ?? {
       slot,
       meta: new Uint8Array(0),
       progress,

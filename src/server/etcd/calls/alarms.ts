@@ -7,7 +7,7 @@ import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
 import { type KvReplica, limitsOf } from "./kv-replica.js";
 
-export type BackupStatus = Pick<ScheduledBackups, "lastAt" | "intervalMs" | "alarms">;
+export type BackupStatus = Pick<ScheduledBackups, "lastAt" | "intervalMs" | "archiveAgeMs" | "alarms">;
 
 export const WAITS_TO_VOTE =
   "this member has just started, and cannot vote until the lease of an earlier leader has ended";

@@ -1,7 +1,7 @@
 // /metrics in Prometheus' format: etcd's names where they apply, so that its dashboards work, then the process, gRPC
 // calls, and `synod_*` for everything else. All values are read on a scrape, so that calls cost nothing.
 import { Counter, Registry } from "prom-client";
-import { counterMetric, STATUS_GAUGES } from "../../../library/replica/metrics.js";
+import { ARCHIVE_AGE, counterMetric, STATUS_GAUGES } from "../../../library/replica/metrics.js";
 import type { ReplicaMeasurements } from "../../../library/replica/status.js";
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
@@ -301,6 +301,8 @@ function addBackupMetrics(metrics: ScrapedMetrics, backups: BackupStatus): void 
     "Time between scheduled backups; infinite during a migration.",
     () => backups.intervalMs / 1000,
   );
+  if (backups.archiveAgeMs !== undefined)
+    metrics.gauge(ARCHIVE_AGE.name, ARCHIVE_AGE.help, () => (backups.archiveAgeMs ?? 0) / 1000);
 }
 
 /** Metrics of leases, with etcd's names. */

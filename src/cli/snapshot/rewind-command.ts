@@ -1,0 +1,117 @@
+// `snapshot rewind`: writes a backup of an earlier moment, for the products whose log needs no program.
+
+import { Command } from "commander";
+import { assert } from "../../base/assert.js";
+import { shellWord } from "../../base/shell-words.js";
+import type { Moment } from "../../library/node/rewind/moment.js";
+import { parseMoment, pointText } from "../../library/node/rewind/moment.js";
+import type { Rewound } from "../../library/node/rewind/rewinding.js";
+import { rewindTo } from "../../library/node/rewind/rewinding.js";
+import type { Source } from "../../library/node/rewind/source.js";
+import { sourceOf, withBackupAt } from "../../library/node/rewind/source.js";
+import { revisionAt, safeBump } from "../../server/backup/rewound-store.js";
+import { integerFlag } from "../client/request-commands.js";
+import { StageLine } from "../client/stage-line.js";
+import { UsageError } from "../failures.js";
+import { checkedPlace, identityOption, mended, readingOf } from "./backup-source.js";
+import { productOfBackup, productOfDirectory } from "./products.js";
+
+const HELP = `
+The source is the directory or s3://bucket/prefix/ of scheduled backups with an archived log. If several
+clusters share it, name any backup of the one that you want.
+The result is an ordinary backup, which is not encrypted. It has exactly the state after one slot, and nothing that
+was committed after the time. No cluster is changed.
+
+Without an archive, add --data-dir: its log is executed on the newest backup that fits. While that log is complete,
+the data directory can also be the source. The server's log has no times, so it needs --until-slot.
+
+To find the moment, use snapshot history.`;
+
+const STAGES = {
+  loading: "loading the backup",
+  replaying: "executing the log",
+  saving: "writing the new backup",
+};
+
+interface RewindFlags {
+  readonly until?: string;
+  readonly untilSlot?: number;
+  readonly dataDir?: string;
+}
+
+export function rewindCommand(): Command {
+  const command = new Command("rewind")
+    .description("Writes a backup of the state at an earlier moment")
+    .usage("<source> --until <time> <file>")
+    .argument("[places...]")
+    .option(
+      "--until <time>",
+      'a time with its zone such as "2027-01-05 14:02:59Z", a span before now such as 10m, or latest',
+    )
+    .option(
+      "--until-slot <slot>",
+      "the last slot to include, in place of --until",
+      integerFlag("--until-slot"),
+    )
+    .option("--data-dir <dir>", "data directory of a member, whose log is read in place of an archive")
+    .addOption(identityOption())
+    .addHelpText("after", HELP);
+  return command.action(async () => {
+    const [from, to, ...more] = command.args;
+    if (!from || !to || more.length > 0)
+      throw new UsageError(
+        "snapshot rewind requires two arguments: the place of the backups, and a name for the new file. Put quotes around a time with a space",
+      );
+    const flags = command.opts<RewindFlags>();
+    const moment = momentOf(flags);
+    await mended(to, () =>
+      rewind(sourceOf(checkedPlace(from), flags.dataDir, readingOf(command)), moment, to),
+    );
+  });
+}
+
+function momentOf({ until, untilSlot }: RewindFlags): Moment {
+  if (until !== undefined && untilSlot === undefined) return momentFlag(until, "--until");
+  if (until === undefined && untilSlot !== undefined) return { kind: "slot", slot: untilSlot };
+  throw new UsageError("specify either --until or --until-slot, as in --until 10m or --until latest");
+}
+
+export function momentFlag(text: string, flag: string): ReturnType<typeof parseMoment> {
+  try {
+    return parseMoment(text, flag, Date.now());
+  } catch (error) {
+    throw error instanceof TypeError ? new UsageError(error.message) : error;
+  }
+}
+
+async function rewind(source: Source, moment: Moment, to: string): Promise<void> {
+  const line = new StageLine(process.stderr);
+  const ofDirectory = source.dataDir === undefined ? undefined : await productOfDirectory(source.dataDir);
+  const rewound = await rewindTo({
+    source,
+    moment,
+    to,
+    async formOf(backup) {
+      if (backup !== null) return withBackupAt(backup, source.reading, productOfBackup);
+      assert(ofDirectory !== undefined, "only the log of a data directory needs no backup");
+      return ofDirectory;
+    },
+    timeOf: (command) => ofDirectory?.timeOf(command),
+    dataDirOption: "--data-dir",
+    onProgress: (stage, share) =>
+      line.show({ text: STAGES[stage], ...(stage === "replaying" && { percent: Math.floor(100 * share) }) }),
+  }).finally(() => line.end());
+  console.log(`Snapshot saved at ${to}, with the state at ${pointText(rewound)}`);
+  if (rewound.backup !== null) console.log(`It was made from ${rewound.backup}`);
+  const revision = await revisionAt(to, source.reading);
+  if (revision !== null) console.log(await serverAdvice(source, rewound, revision, to));
+}
+
+async function serverAdvice(source: Source, rewound: Rewound, revision: number, to: string): Promise<string> {
+  const bump = await safeBump(source, rewound, revision);
+  return (
+    `It is at revision ${revision}. Leases, users and roles go back too: revoked ones return, and later ones are gone.\n` +
+    "To start a new cluster above every revision that clients have seen, run this for each member, with its name and peers:\n" +
+    `  synod snapshot restore ${shellWord(to)} --bump-revision ${bump} --mark-compacted`
+  );
+}

@@ -1,0 +1,8 @@
+// Follows docs/undo.md. `test:programs` does the same with an object store and encryption.
+import { test } from "node:test";
+import { followUndo } from "../support/undo-page.js";
+
+for (const heading of ["The database", "The etcd server"])
+  test(`${heading}: a mistake is undone, and the loss of all disks too`, { timeout: 300_000 }, (t) =>
+    followUndo(t, `## ${heading}`),
+  );
