@@ -9,7 +9,7 @@ const termsOf = (written) => {
   const word = written.toLowerCase();
   const fillers = [
     "a an the i my me we our you your it its this that there to of in on at for with from by and or if",
-    "how what when where which why who do does did is are be can could should would will get",
+    "how what when where which why who do does did is are be can could should would will",
   ];
   if (fillers.some((line) => line.split(" ").includes(word))) return [];
   if (!/^[a-z]+$/.test(word)) return [word];
@@ -47,12 +47,19 @@ export const SEARCH = {
       boost: { title: 6, text: 1.5, titles: 1 },
       // A typo is forgiven in a word, but a flag or a code that differs by a letter is another one.
       fuzzy: (term) => (/^[a-z]{5,}$/.test(term) ? 1 : false),
-      // The glossary and the guides come first: the other pages mention everything.
-      boostDocument: (address) => {
+      // Many headings have these verbs, but a question is about its other words.
+      boostTerm: (term) => (["run", "use", "get", "set", "work", "need"].includes(term) ? 0.2 : 1),
+      // The questions, the glossary and the guides come first: the other pages mention everything.
+      boostDocument: (address, _term, { titles }) => {
+        if (/\/docs\/questions\.html/.test(address)) return 2.5;
         if (/\/docs\/glossary\.html/.test(address)) return 2;
         if (/\/CHANGELOG\.html|\/docs\/#/.test(address)) return 0.1;
         if (/\/docs\/internals\/|\/CONTRIBUTING\.html/.test(address)) return 0.4;
-        return /\/docs\/(?:api\/|commands\.html)/.test(address) ? 0.5 : 1;
+        if (/\/docs\/(?:api\/|commands\.html)/.test(address)) return 0.5;
+        // A page that is about the words is better than a section of another.
+        if (titles.length === 0) return 1.6;
+        // The other SQL forms have the same headings as the database.
+        return /\/docs\/(?:sqlite-commands|drizzle|create-database)\.html/.test(address) ? 0.6 : 1;
       },
     },
   },

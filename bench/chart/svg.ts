@@ -96,7 +96,7 @@ export function svgOf(run: Run): string {
   }
   const small = `${MUTED} font-size="12"`;
   parts.push(
-    textAt(MARGIN, y + 18, "Three members and the client on one machine, with fsync.", small),
+    textAt(MARGIN, y + 18, "All on one machine, with three members and fsync.", small),
     textAt(MARGIN, y + 34, run.setup, small),
   );
   const height = y + FOOTER_HEIGHT;

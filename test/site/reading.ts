@@ -104,6 +104,26 @@ describe("reading", () => {
     assert.ok((await search("createDatabase")).slice(0, 3).includes("docs/api/sqlite.html#createdatabase"));
   });
 
+  test("the search answers questions", async () => {
+    for (const [question, answer] of [
+      ["how do I back up", /backups\.html/],
+      ["How many servers do I need?", /questions\.html#how-many/],
+      ["add a node", /questions\.html#how-do-i-add/],
+      ["my disk is full", /operations\.html#full-disk/],
+      ["how do I change the schema", /\/sqlite\.html#changing-the-schema/],
+    ] as const)
+      assert.match((await search(question)).slice(0, 3).join(" "), answer, question);
+  });
+
+  test("on a laptop, no block of code is cut off, and the outline is at hand", async () => {
+    for (const page of ["README.md", "docs/sqlite.md", "docs/production.md", "docs/commands.md"]) {
+      await open(page);
+      const hidden = await all(".vp-doc pre", "scrollWidth - e.clientWidth");
+      assert.deepEqual(new Set(hidden), new Set([0]), page);
+    }
+    await browser.until(`document.querySelector(".VPLocalNavOutlineDropdown")?.checkVisibility() === true`);
+  });
+
   test("a result of the search leads to its section", async () => {
     await search("extractDatabase");
     const result = `a.result[href$='api/sqlite.html#extractdatabase']`;
