@@ -62,7 +62,7 @@ test("an interrupted campaign prints its summary and how to continue it", async 
   const { last, next, open, sums } = JSON.parse(readFileSync(file, "utf8"));
   assert.equal(last, null);
   assert.equal(open.length, 2);
-  assert.ok(sums.seeds >= 1 && next > 1_700_000_000_000);
+  assert.ok(sums.seeds >= 1 && next > 2 ** 30);
   const more = sim("--hours", "0.0001", "--workers", "1", "--state", file);
   assert.equal(more.status, 0, more.err);
   assert.match(more.out, new RegExp(`^resuming after ${sums.seeds} seeds from `));

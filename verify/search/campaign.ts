@@ -1,5 +1,6 @@
 // Runs many seeds on all cores, and prints progress and a summary. It can be stopped or killed at any time; the next
 // campaign resumes from its state file.
+import { randomInt } from "node:crypto";
 import { join } from "node:path";
 import { setFlagsFromString } from "node:v8";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
@@ -50,8 +51,8 @@ export class Campaign {
   constructor(demands: Demands, options: Options) {
     const { name, hours, failures } = options;
     const seeds = hours === undefined ? (options.seeds ?? ([1, demands.fullCampaign] as const)) : null;
-    // Each campaign with --hours gets new seeds, which follow from the time at which it starts.
-    const [first, last] = seeds ?? [Math.floor(Date.now() / 1000) * 1000, null];
+    // Each campaign with --hours gets new seeds. Some searches take none from 2^32 on.
+    const [first, last] = seeds ?? [randomInt(2 ** 30, 2 ** 31), null];
     const file = options.state === true ? join(failures, `${name}.json`) : (options.state ?? null);
     const state = (file === null ? null : readState(file, name, seeds)) ?? newState(name, first, last);
     this.#demands = demands;
