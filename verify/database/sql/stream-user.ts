@@ -155,15 +155,15 @@ export class StreamUser {
   /** Resolves with whether it has succeeded. */
   async #execute(transaction: Transaction, { sql, args, literal }: Drawn): Promise<boolean> {
     const outcome = await this.#stream.execute({ sql: marked(this.#client, sql), args }).catch(asFailure);
-    const result = outcome instanceof Failure ? failed(outcome) : resultOf(literal, outcome.rows, outcome.changes);
+    const result =
+      outcome instanceof Failure ? failed(outcome) : resultOf(literal, outcome.rows, outcome.changes);
     trace?.(`client ${this.#client}: ${literal}: ${result}`);
     if (!(outcome instanceof Failure)) {
       transaction.seen.push({ sql: literal, method: "execute", result });
       this.#hasWritten ||= outcome.changes > 0;
       return true;
     }
-    if (isSqlError(outcome.code))
-      transaction.seen.push({ sql: literal, method: "execute", result });
+    if (isSqlError(outcome.code)) transaction.seen.push({ sql: literal, method: "execute", result });
     else {
       this.#stage.excuse(outcome, literal);
       transaction.lost = { statements: [literal], code: outcome.code, isUndone: saysUndone(outcome) };

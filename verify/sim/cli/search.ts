@@ -1,12 +1,13 @@
 // The searches `cluster` and `leases`. A run's faults and operations are drawn in advance, so they can be saved as a
 // scenario, edited and shrunk line by line.
-import { drawFirst, isDefaultProfile } from "../runs/draw-schedule.js";
+
 import { readFileSync } from "node:fs";
 import { CommandFailed } from "../../../src/cli/failures.js";
 import { trace } from "../../search/current-run.js";
 import type { Outcome, Search } from "../../search/search.js";
 import { writeText } from "../../search/write-text.js";
 import { encodeHistory } from "../history/json-lines.js";
+import { drawFirst, isDefaultProfile } from "../runs/draw-schedule.js";
 import { FULL_CAMPAIGN, reachable } from "../runs/reachable.js";
 import type { RunResult } from "../runs/run.js";
 import { parseScenario, ScenarioFormatError, scenarioText } from "../runs/scenario-text.js";
@@ -61,7 +62,10 @@ export function clusterSearch({
   };
 }
 
-export function outcomeOf({ history, reached, ...details }: RunResult, more: Outcome["figures"] = {}): Outcome {
+export function outcomeOf(
+  { history, reached, ...details }: RunResult,
+  more: Outcome["figures"] = {},
+): Outcome {
   const faults = Object.entries(details.faults);
   const figures: Record<string, number> = {
     "virtual seconds": details.virtualMs / 1000,
@@ -70,7 +74,7 @@ export function outcomeOf({ history, reached, ...details }: RunResult, more: Out
     faults: faults.reduce((all, [, times]) => all + times, 0),
     "kinds of faults": faults.length,
     "virtual ms to recover": details.recoveryMs,
-...more,
+    ...more,
   };
   const [what, least] = Object.entries(LEAST).find(([name, least]) => figures[name]! < least) ?? [];
   const situations = [...reached].filter(([, times]) => times > 0).map(([situation]) => situation);

@@ -1,7 +1,8 @@
 // The columns of a trace.
-import { directed } from "../../search/current-run.js";
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { directed } from "../../search/current-run.js";
 import { tellLines } from "./trace-lines.js";
 
 test("replicas that join later have columns of their own", async () => {
