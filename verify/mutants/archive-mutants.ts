@@ -51,8 +51,8 @@ const BUGS: readonly Mutant[] = [
     name: "archive cleans needed",
     what: "cleaning keeps only the chain of the newest backup",
     file: `${LIBRARY}/node/backup/archive/cleaning.ts`,
-    find: "(await from.list()).map",
-    replace: "(await from.list()).slice(-1).map",
+    find: "(await from.list()).filter",
+    replace: "(await from.list()).slice(-1).filter",
   },
   {
     name: "archive not held",

@@ -222,7 +222,7 @@ export class BackupSeries {
     ]);
     if (!Number.isFinite(keep)) return;
     // Also without an archive, which may have been turned off since.
-    await deleteOrphanedPieces(to, owned).catch((error: Error) => {
+    await deleteOrphanedPieces(to, owned, now).catch((error: Error) => {
       if (error.name === "AbortError") throw error;
       this.#warn(`cannot delete the archived log of an old backup: ${error.message}`);
     });

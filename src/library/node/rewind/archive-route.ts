@@ -153,9 +153,12 @@ function checkNoOtherHasGap(
       .map(seriesOf),
   );
   const begun = new Set(archive.pieces.filter((piece) => piece[moment.kind] <= wanted).map(seriesOf));
-  const other = archive.pieces.find(
-    (piece) => piece[moment.kind] >= wanted && begun.has(seriesOf(piece)) && !reaching.has(seriesOf(piece)),
-  );
+  const withBackups = new Set(archive.backups.map(({ series }) => series));
+  const other = archive.pieces
+    .filter((piece) => withBackups.has(seriesOf(piece)))
+    .find(
+      (piece) => piece[moment.kind] >= wanted && begun.has(seriesOf(piece)) && !reaching.has(seriesOf(piece)),
+    );
   if (other === undefined) return;
   throw new OutOfReach(
     `the archive has several histories for ${momentText(moment)}, and the second has a gap there. Rewind from one of these:\n  ${archive.placeOf(chain.backup)}\n  ${archive.placeOf(other.backup)}`,

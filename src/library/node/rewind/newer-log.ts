@@ -2,15 +2,16 @@
 
 import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { shellWord } from "../../../base/shell-words.js";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
 import { byProgress } from "../backup/archive/chains.js";
+import type { NamedPiece } from "../backup/archive/piece-names.js";
 import { PIECES_FOLDER, piecesNamed } from "../backup/archive/piece-names.js";
 import type { Access } from "../backup/destination.js";
 import { NAME_START, parseBackupName } from "../backup/names.js";
 import { openDestination } from "../backup/open-destination.js";
 import { failedAt, isPrefix } from "../backup/places.js";
 import { isUrl } from "../s3/url.js";
+import { seriesOf } from "./archive.js";
 import { timeText } from "./moment.js";
 
 /**
@@ -33,12 +34,16 @@ export async function refuseIfLogIsNewer(from: string, access: Access): Promise<
   if (newest === undefined || (!isFolder && newest.name !== named?.name)) return;
   const own = pieces.filter(({ backup }) => backup === newest.name).sort(byProgress);
   // A backup by hand has no chain, and neither has one whose member crashed just after saving it.
-  const later = own.length > 0 ? own : pieces.filter(({ time }) => time > newest.at).sort(byProgress);
+  const isOfSameCluster = (piece: NamedPiece): boolean =>
+    seriesOf(piece) === (newest.series ?? seriesOf(piece));
+  const later =
+    own.length > 0
+      ? own
+      : pieces.filter((piece) => isOfSameCluster(piece) && piece.time > newest.at).sort(byProgress);
   const last = later.findLast(({ after, slot }) => slot > after);
   if (last === undefined) return;
-  const source = own.length > 0 || isFolder ? from : dirname(from);
   throw new BadBackup(
     `restoring ${place.placeOf(newest.name)} would lose the writes up to ${timeText(last.time)}, which are archived beside it: ` +
-      `get the latest state with synod snapshot rewind ${shellWord(source)}, and restore that. To go without them, restore a copy of the backup from another place`,
+      `use synod snapshot rewind to get the latest state, and restore that. To go without them, restore a copy of the backup from another place`,
   );
 }

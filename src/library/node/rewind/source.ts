@@ -65,7 +65,7 @@ export function withBackupAt<T>(
 /** The backups of the source, newest first. */
 export async function* candidatesOf({ from, reading }: Source): AsyncGenerator<Candidate> {
   if (from === null) return;
-  const archive = await openArchive(from, reading);
+  const archive = parseBackupName(basename(from)) === null ? await openArchive(from, reading) : null;
   for (const place of archive?.backups.map(({ name }) => archive.placeOf(name)).reverse() ?? [from]) {
     try {
       yield await withBackupAt(place, reading, async ({ slot, meta }) => ({ place, slot, meta }));

@@ -228,12 +228,16 @@ export class Archiver {
       return false;
     }
     const now = this.#ports.clock.wallNow();
-    const recent = backupTimes.filter((at) => Math.abs(now - at) < this.#plan.intervalMs);
+    const isRecent = (at: number): boolean => Math.abs(now - at) < this.#plan.intervalMs;
+    const listed = backups.map(({ at }) => at);
+    // Attempts that stored nothing do no harm. But unless an older backup is left, recent ones may have been deleted.
+    const recent = (listed.every(isRecent) ? backupTimes : listed).filter(isRecent);
     return !this.#hasFruitlessBackup && recent.length < MOST_BACKUPS_PER_INTERVAL;
   }
 
   async #beginChain(place: ArchivePlace, { name, slot, before }: NewBackup): Promise<void> {
     const { log, logger } = this.#ports;
+    this.#hasFruitlessBackup = false;
     if (this.#writer?.end.backup === name) return;
     await this.#appendUpTo(slot, 0);
     const start = await log.advance(before, slot);
