@@ -35,7 +35,6 @@ export {
   type SendOptions,
 } from "./machine/json-object.js";
 export { ObjectFailed } from "./machine/object-failed.js";
-export type { ObjectOptions } from "./machine/object-machine.js";
 export type {
   Backlog,
   FailingWork,
@@ -49,4 +48,5 @@ export type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node/node
 export type { ObjectNode } from "./node/object-node.js";
 export type { PendingOptions } from "./node/operating.js";
 export { statusPage } from "./node/status-page.js";
+export type { ObjectOptions } from "./object-machine.js";
 export type { ShardOptions } from "./shards/shard-options.js";

@@ -46,7 +46,6 @@ export function serverWording(names: Names = NO_NAMES): Wording {
       `synod snapshot restore ${shellWord(join(path, "member", "snap", "db"))} --data-dir NEW_DIR`,
     refusesStranger: (_self, _stranger, isForStranger) =>
       isForStranger ? STRANGER_REFUSES : "this member refuses a member of another cluster",
-    received: (refusal) => fromOlderPeer(refusal, names),
   };
 }
 
@@ -62,11 +61,4 @@ function admittingCommand(how: "add" | "replace", { name, address, voters }: New
     ...(address === undefined ? [] : [`--peer-urls=${usesTls ? "https" : "http"}://${address}`]),
     ...(urls.length === 0 ? [] : [`--endpoints=${urls.join(",")}`]),
   ]);
-}
-
-/** Only a server of 0.3.0 or before says "replica 2", and its sentences will not change any more. */
-function fromOlderPeer(refusal: string, names: Names): string {
-  return refusal
-    .replace(/^replica \d+ refuses replica \d+(?= \S+ its cluster id is )/, STRANGER_REFUSES)
-    .replace(/\breplica (\d+)\b/g, (_, id: string) => `member ${names.nameOf(Number(id))}`);
 }

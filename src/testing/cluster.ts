@@ -6,7 +6,7 @@ import { Closed, OutcomeUnknown } from "../library/replica/calls/errors.js";
 import type { ReplicaStatus } from "../library/replica/status.js";
 import type { Entries } from "../objects/machine/catalog.js";
 import type { Objects } from "../objects/machine/objects.js";
-import { migrationOf } from "../objects/machine/reading.js";
+import { tryMigration } from "../objects/machine/reading.js";
 import { UsedTooLate } from "../objects/machine/used-too-late.js";
 import { missingMigrations } from "../objects/node/catalog-keeper.js";
 import { defaultConfig } from "../paxos/cluster/genesis.js";
@@ -156,7 +156,7 @@ export class Cluster {
     if (objects === undefined) return;
     try {
       if (this.#catalog.missing.length > 0) throw new Error(this.#catalog.missing.join("; "));
-      for (const id of allIds(objects)) migrationOf(objects, id);
+      for (const id of allIds(objects)) tryMigration(objects, id);
     } catch (error) {
       this.fail(error as Error);
     }

@@ -3,7 +3,7 @@ import { PROTOCOL_VERSION } from "../base/protocol-versions.js";
 import type { Elsewhere } from "../library/machine/another-time.js";
 import { MachineMismatch } from "../library/machine/machine.js";
 import { resultText } from "../library/machine/result-text.js";
-import { type LogCommand, operationIn } from "../objects/machine/log-format.js";
+import { decodeOperation } from "../objects/machine/log-format.js";
 import { literalOf } from "./literal.js";
 import { objectsIn } from "./object-program.js";
 import type { SomeMachine } from "./some-machine.js";
@@ -150,8 +150,8 @@ export function commandOf({ machine, payload }: Pick<Execution, "machine" | "pay
   try {
     const command = machine.proposed === undefined ? machine.decode(payload) : machine.proposed(payload);
     if (command === null) return "a command of the library itself";
-    const kind = objectsIn(machine) && operationIn(command as LogCommand).kind;
-    if (kind === "outcomes") return "a batch of outcomes";
+    const kind = objectsIn(machine) && decodeOperation(command as object)?.kind;
+    if (kind === "batch") return "a batch of outcomes";
     return kind === "define" || kind === "adopt" ? "putting the program in force" : literalOf(command);
   } catch {
     return `the bytes ${payload.join(" ")}`;

@@ -3,7 +3,7 @@
 import { copyOf } from "../library/machine/copy.js";
 import { describeId } from "../objects/machine/ids.js";
 import type { Refusal } from "../objects/machine/json-object.js";
-import { type LogCommand, operationIn } from "../objects/machine/log-format.js";
+import { decodeOperation } from "../objects/machine/log-format.js";
 import type { ObjectFailed } from "../objects/machine/object-failed.js";
 import type { Objects } from "../objects/machine/objects.js";
 import { type Packed, unpack } from "../objects/machine/outcomes.js";
@@ -110,9 +110,9 @@ export function lineOf({ text, outcome }: Pick<LeaderRun, "text" | "outcome">): 
 
 /** The id of the batch; null for any other command. */
 function batchOf({ machine, payload }: Pick<Execution, "machine" | "payload">): string | null {
-  const command = objectsIn(machine) && (machine.proposed?.(payload) as LogCommand | null);
-  const operation = command && operationIn(command);
-  return operation?.kind === "outcomes" ? operation.batch.id : null;
+  const command = objectsIn(machine) && (machine.proposed?.(payload) as object | null);
+  const operation = command && decodeOperation(command);
+  return operation?.kind === "batch" ? operation.batch.id : null;
 }
 
 /** Only before a task is performed does the state show which alarm, message or effect it is about. */

@@ -2,7 +2,7 @@
 import { copyOf } from "../library/machine/copy.js";
 import { describeId, keyIn, typeIn } from "../objects/machine/ids.js";
 import type { Objects } from "../objects/machine/objects.js";
-import { migrationOf, stateOf } from "../objects/machine/reading.js";
+import { stateOf, tryMigration } from "../objects/machine/reading.js";
 import { contentOf } from "../objects/store/message-records.js";
 import type { Cluster } from "./cluster.js";
 import type { FieldChanges } from "./field-changes.js";
@@ -66,7 +66,7 @@ export class ObjectChecks {
     for (const id of allIds(objects)) {
       const state = copyOf(stateOf(objects, id));
       check(id, state, `for ${describeId(id)} after the upgrade`);
-      if (migrationOf(objects, id) !== null) this.#fields.checkMigrated(id, state);
+      if (tryMigration(objects, id)) this.#fields.checkMigrated(id, state);
     }
     this.#checkOverall(objects, "after the upgrade");
   }

@@ -10,7 +10,7 @@ import {
   Unavailable,
 } from "../library/replica/calls/errors.js";
 import type { ObjectTypes } from "../objects/machine/json-object.js";
-import type { ObjectOptions } from "../objects/machine/object-machine.js";
+import type { ObjectOptions } from "../objects/object-machine.js";
 import { checkCount, checkMake, checkReplicas, checkSeed } from "./check-options.js";
 import { Cluster } from "./cluster.js";
 import { commandOf } from "./executions.js";

@@ -2,7 +2,7 @@
 import { stateIn } from "../library/machine/json-state.js";
 import type { CallOf } from "../library/machine/named-functions.js";
 import type { ObjectTypes } from "../objects/machine/json-object.js";
-import type { ObjectOptions } from "../objects/machine/object-machine.js";
+import type { ObjectOptions } from "../objects/object-machine.js";
 import { judge } from "./invariant.js";
 import { literalOf } from "./literal.js";
 import type { ObjectProgram } from "./object-program.js";

@@ -144,21 +144,6 @@ test("a new length keeps the drift also if the caller has not heard of it yet", 
   await c.closeAll();
 });
 
-test("both wait until no member is of 0.2.0", async () => {
-  const knownVersions = new Map([[3, 4]]);
-  const c = await started([{ lease: LEASE, priority: 1 }], { knownVersions });
-  for (const call of [c.replica(2).changeLeaderLease(LEASE), c.replica(2).changePriority(1, 1)].map((one) =>
-    assert.rejects(one, { code: "MEMBER_TOO_OLD" }),
-  )) {
-    await c.clock.settle(call);
-  }
-  assert.equal(c.replica(1).status().leaderLease, undefined);
-  knownVersions.clear();
-  await c.restart(3);
-  await c.clock.until(() => c.replica(1).status().leaderLease?.isHeld === true);
-  await c.closeAll();
-});
-
 test("bad values are refused", async () => {
   const c = await started([]);
   const replica = c.replica(1);

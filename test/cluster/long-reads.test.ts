@@ -35,6 +35,8 @@ test("a long read ends with `Closed` when its replica is closed", async () => {
   const machine = () => KvMachine.open(new MemoryRecordStore(undefined, turn));
   const cluster = new MemoryCluster({ replicas: 1, machine });
   await cluster.startAll();
+  // Otherwise the read would end while `close` commits the first roster.
+  await cluster.clock.pass(10_000);
   isSlow = true;
   const request = range("\0", { rangeEnd: "\0" });
   const read = cluster.replica(1).read({ kind: "range", request }, { local: true });

@@ -1,7 +1,9 @@
 // A replica that executes nothing although commands are chosen says so, and a state with many shared objects is no
 // reason for that.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
@@ -13,9 +15,9 @@ function tasks() {
   });
 }
 
-for (const version of [4, 5]) {
+for (const version of [4, PROTOCOL_VERSION]) {
   test(`tasks that point to the two before them do not stop a cluster with protocol version ${version}`, async () => {
-    const knownVersions = new Map([[3, version]]);
+    const knownVersions = new Map([1, 2, 3].map((id) => [id, version]));
     const c = new MemoryCluster({ replicas: 3, machine: tasks, digestInterval: 64, knownVersions });
     await c.startAll();
     for (let i = 1; i <= 140; i += 1)

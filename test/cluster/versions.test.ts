@@ -1,10 +1,11 @@
 // A cluster is upgraded one member after the other. Nothing that an older release would misread is used before all
-// members know it, and from then on older releases are refused, with the name of the one to install.
+// members know it, and from then on older releases are refused, with the name of the one to install. A release rolls
+// only from the one before it.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { crc32 } from "../../src/base/crc32.js";
-import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
+import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { encodeUtf8 } from "../../src/base/utf8.js";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { readIdentity } from "../../src/library/wal/identity.js";
@@ -134,8 +135,80 @@ test("after an upgrade, 0.1.0 can read a data directory until its member has met
   await c.clock.settle(c.replica(2).ready());
   for (const id of [1, 2])
     assert.deepEqual([(await onDisk(c, id)).format, (await onDisk(c, id)).version], [2, 4]);
-  assert.equal(await add(c, 1), 2);
   await c.start(3);
-  assert.equal(await add(c, 3), 3);
+  assert.equal(await add(c, 3), 2);
+  await c.closeAll();
+});
+
+/** A cluster that has run one command with `version`. Its members get this release once they are not in `known`. */
+async function usedWith(version: number) {
+  const known = new Map([1, 2, 3].map((id) => [id, version]));
+  const c = cluster(known, 1);
+  await c.startAll();
+  await add(c, 1);
+  await c.clock.pass(3000);
+  return { c, known };
+}
+
+const BOTH_WAYS = /first upgrade all replicas to Synod 0\.5\.0, or stop all of them/;
+const WAITS = /takes no commands until its upgrade is complete, and waits for replica 3 /;
+
+test("V8 refusal: beside members that are too old, a new one says what to do, and can go back", async () => {
+  const old = PREVIOUS_VERSION - 1;
+  const { c, known } = await usedWith(old);
+  await c.clock.settle(c.replica(1).close());
+  known.delete(1);
+  await c.start(1);
+  await c.clock.pass(5000);
+  for (const id of c.ids) assert.match(c.faults(id).join(), BOTH_WAYS);
+  assert.deepEqual(c.replica(1).status().connected, []);
+  await assert.rejects(add(c, 1), { name: "Unavailable" });
+  assert.equal(await add(c, 2), 2);
+  known.set(1, old);
+  await restart(c, 1);
+  assert.equal(await add(c, 1), 3);
+  await c.closeAll();
+});
+
+const WAYS_OUT: Record<string, (c: Cluster) => Promise<unknown>> = {
+  started: (c) => c.start(3),
+  removed: (c) => c.clock.settle(c.replica(1).removeMember(3)),
+  async replaced(c) {
+    await c.clock.settle(c.replica(1).addMember({ address: "memory:4", replaces: 3 }));
+    await c.start(4);
+  },
+};
+
+for (const [name, wayOut] of Object.entries(WAYS_OUT)) {
+  test(`V8 gate: an older cluster takes no commands until its missing member is ${name}`, async () => {
+    for (let old = 4; old < PREVIOUS_VERSION; old += 1) {
+      const { c, known } = await usedWith(old);
+      for (const id of c.ids) await c.clock.settle(c.replica(id).close());
+      known.clear();
+      for (const id of [1, 2]) await c.start(id);
+      for (const id of [1, 2]) {
+        await assert.rejects(add(c, id), { name: "Unavailable", message: WAITS });
+        assert.match(c.replica(id).status().alarms.join(), WAITS);
+        assert.equal(await c.clock.settle(c.replica(id).read(null)), 1);
+        assert.equal((await onDisk(c, id)).version, old);
+      }
+      await assert.rejects(c.clock.settle(c.replica(1).changePriority(1, 1)), { code: "MEMBER_TOO_OLD" });
+      const waiting = c.replica(2).propose(1);
+      await wayOut(c);
+      assert.equal(await c.clock.settle(waiting), 2);
+      assert.equal(c.replica(2).roster?.version, NOW);
+      assert.doesNotMatch(c.replica(2).status().alarms.join(), WAITS);
+      await c.closeAll();
+    }
+  });
+}
+
+test("V8 new cluster: it takes commands although a member is lost before the first election", async () => {
+  const c = cluster(new Map());
+  await Promise.all(c.ids.map((id) => c.start(id)));
+  await c.clock.until(() => c.ids.every((id) => c.replica(id).incarnation > 0));
+  assert.deepEqual(versions(c), [4, 4, 4]);
+  c.crash(3);
+  await assert.doesNotReject(add(c, 1));
   await c.closeAll();
 });

@@ -15,6 +15,7 @@ import { callGateway, logIn, postToGateway, ROOT } from "../support/gateway-call
 import { startSynod } from "../support/process.js";
 import { RealCluster } from "../support/real-cluster.js";
 import { scratchFolder } from "../support/scratch-folder.js";
+import { PREVIOUS_RELEASE } from "../system/cluster/earlier-release.js";
 import { unpackDirectory } from "./packed-directory.js";
 import {
   APP,
@@ -278,7 +279,9 @@ for (const version of LATER) {
       { members, directories: [null, ...directories.slice(1)], machine },
       async (replicas) => {
         await assertHolds(replicas, expected(version, "witness"));
-        await assertTakesWrite(replicas[0]!);
+        // The upgrade of an older cluster waits for the missing member (V8).
+        if (version === PREVIOUS_RELEASE) await assertTakesWrite(replicas[0]!);
+        else assert.equal(replicas[0]!.takesCommands, false);
       },
     );
   });

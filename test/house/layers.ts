@@ -13,6 +13,8 @@ export interface Layout {
    * where no part may import them.
    */
   readonly order: Readonly<Record<string, readonly string[]>>;
+  /** The only files that may import each folder `legacy`, which reads what only old releases have written. */
+  readonly legacy?: Readonly<Record<string, readonly string[]>>;
   /** The folder in which each package may be imported. */
   readonly packages: Readonly<Record<string, string>>;
   /** Folders without Node.js modules, clocks, timers, randomness or console. They import only each other. */
@@ -53,8 +55,10 @@ export const LAYOUT: Layout = {
     ),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
-    "src/server/kv": words("machine.ts watch expiry requests persistence reads state records sizes.ts"),
-    "src/objects": words("offline shards node machine store"),
+    "src/server/kv": words(
+      "machine.ts watch expiry requests persistence legacy reads state records sizes.ts",
+    ),
+    "src/objects": words("offline shards node object-machine.ts legacy machine store"),
     "src/objects/shards": words(
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
@@ -76,6 +80,13 @@ export const LAYOUT: Layout = {
     "src/paxos": words("teaching paxos.ts describe.ts steps roles cluster terms"),
     "verify/server": words("clients checks world situations.ts"),
     "verify/sim": words("cli runs trials faults world observer history"),
+  },
+  legacy: {
+    "src/objects/legacy": inSource("objects/object-machine.ts"),
+    "src/library/machine/legacy": inSource("library/machine/named-machine.ts"),
+    "src/server/kv/legacy": inSource(
+      "server/kv/persistence/loader.ts server/kv/persistence/stored-state-reader.ts",
+    ),
   },
   packages: {
     "@node-rs/crc32": "src/cli",
@@ -120,7 +131,7 @@ export const PLATFORM_USES: Readonly<Record<string, string>> = {
   "src/library/machine/another-locale.ts Date": "shows machines under test another time zone",
   "src/library/machine/recording/cloning.ts globalThis":
     "lets commands use structuredClone where there is one",
-  "src/library/machine/recording/legacy-recording.ts Date": "a state may hold dates; no clock is read",
+  "src/library/machine/legacy/recording.ts Date": "a state may hold dates; no clock is read",
   "src/library/machine/storable.ts Date": "a state may hold dates; no clock is read",
   "src/library/machine/storable.ts globalThis": "a state may hold Node's Buffer where there is one",
   "src/library/machine/state-reader.ts Date": "a state may hold dates; no clock is read",

@@ -61,6 +61,9 @@ function partOf(path: string, folder: string): string | null {
 function wrongFile(path: string, from: string, layout: Layout): string | null {
   if (!from.endsWith(".js")) return `import of ${from} does not end in .js`;
   const target = resolveImport(path, from);
+  const legacy = /^.*\/legacy(?=\/)/.exec(target)?.[0];
+  if (legacy !== undefined && !isIn(path, legacy) && layout.legacy?.[legacy]?.includes(path) !== true)
+    return `only the assembly may import ${legacy}`;
   for (const [folder, allowed] of Object.entries(layout.imports)) {
     if (isIn(path, folder) && ![folder, ...allowed].some((other) => isIn(target, other)))
       return `${folder} may not import ${target}`;

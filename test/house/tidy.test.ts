@@ -94,6 +94,7 @@ describe("tidy: how the checks fail", () => {
     assert.equal(bad("src/paxos/paxos.ts", "node:fs"), 1, "pure imports a Node.js module");
     assert.equal(bad("src/library/node/a.ts", "lmdb"), 1, "a package outside its folder");
     assert.equal(bad("src/base/bytes.ts", "./assert"), 1, "an import without .js");
+    assert.equal(bad("src/objects/node/a.ts", "../legacy/a.js"), 1, "old forms outside the assembly");
     assert.equal(bad("src/new/a.ts", "./b.js"), 1, "a new product");
     assert.equal(bad("src/paxos/new/a.ts", "./b.js"), 1, "a new part");
     assert.equal(bad("src/paxos/paxos.ts", "./steps/a.js"), 0);

@@ -130,6 +130,7 @@ export class MemoryCluster<C, R, Q, A> {
   async startAll(): Promise<void> {
     for (const id of this.ids) await this.start(id);
     for (const id of this.ids) await this.clock.settle(this.replica(id).ready());
+    await this.clock.until(() => this.ids.every((id) => this.replica(id).takesCommands));
   }
 
   replica(id: number): Replica<C, R, Q, A> {

@@ -1,5 +1,4 @@
 // The cluster of one run, what it has really done, and the situations that the run has reached.
-import { SINCE } from "../../src/base/protocol-versions.js";
 import { Truth } from "../server/checks/truth.js";
 import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
@@ -26,7 +25,6 @@ export class World {
     // Clients have a fixed list of endpoints, so members keep their addresses.
     const settings: Settings = {
       ...drawn,
-      hasUsers: drawn.hasUsers && drawn.versions[0] >= SINCE.accounts,
       discovers: false,
       replaceAfterMs: undefined,
       hasUserLimits: false,

@@ -142,4 +142,28 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     replace: "const replaces = old?.id;",
     also: [{ file: GOALS, find: "inherited === undefined ? view.roster", replace: "true ? view.roster" }],
   },
+  {
+    name: "V8 refusal",
+    what: "a member from before the previous release gets a connection",
+    file: "src/library/replica/peers/peers.ts",
+    find: "Math.max(peer.knownVersion, version) < oldestVersion",
+    replace: "false",
+    tests: "test/cluster/versions.test.ts",
+  },
+  {
+    name: "V8 gate",
+    what: "commands are proposed while a member may run an old release",
+    file: "src/library/replica/engine/running.ts",
+    find: "!this.upgrade.isOpen",
+    replace: "false",
+    tests: "test/cluster/versions.test.ts",
+  },
+  {
+    name: "V8 new cluster",
+    what: "a new cluster waits for a member that it has lost at once",
+    file: "src/library/replica/members/steps.ts",
+    find: "view.skipsAbsent !== true",
+    replace: "true",
+    tests: "test/cluster/versions.test.ts",
+  },
 ];

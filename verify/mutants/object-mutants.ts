@@ -2,6 +2,7 @@
 import type { Mutant } from "./mutant.js";
 
 const OBJECTS = "src/objects/machine/objects.ts";
+const LEGACY = "src/objects/legacy/logged-calls.ts";
 const RUN = "src/objects/machine/run";
 const RUNNER = "src/objects/node/calls/runner.ts";
 const OWN_CALLS = "src/objects/node/calls/own-calls.ts";
@@ -101,11 +102,10 @@ const BUGS: readonly Mutant[] = [
   {
     name: "objects migration late",
     what: "a second node's logged migration of an object undoes the commands since the first",
-    file: `${RUN}/migrations.ts`,
+    file: LEGACY,
     find: "object?.shape !== from",
     replace: "object === null",
-    // Few runs have a migration before Synod is upgraded.
-    tests: "src/objects/machine/object-machine.test.ts",
+    tests: "src/objects/object-machine.test.ts",
   },
   {
     name: "objects batch anywhere",
@@ -138,16 +138,10 @@ const BUGS: readonly Mutant[] = [
   {
     name: "objects logged late",
     what: "a logged call runs after the first batch",
-    file: OBJECTS,
-    find: "throw new Superseded();",
-    replace: ";",
-  },
-  {
-    name: "objects logged on a guess",
-    what: "a new cluster logs calls until it knows the releases of its members",
-    file: "src/objects/node/calls/group-log.ts",
-    find: ': "undecided"',
-    replace: ': "calls"',
+    file: LEGACY,
+    find: "objects.lastBatch !== null",
+    replace: "false",
+    tests: "src/objects/object-machine.test.ts",
   },
   {
     name: "objects calls reordered",

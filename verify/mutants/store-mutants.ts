@@ -25,6 +25,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/persistence/index-checkpoint.ts",
     find: "id === NO_KEY || !index.lastChangeUpTo(id, this.#before)",
     replace: "false",
-    also: [{ file: "src/server/kv/persistence/revived-keys.ts", find: "version === 1", replace: "false" }],
+    also: [{ file: "src/server/kv/legacy/revived-keys.ts", find: "version === 1", replace: "false" }],
   },
 ];

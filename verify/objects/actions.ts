@@ -17,7 +17,6 @@ interface Occasion extends Address {
   readonly command: string;
   /** The earliest time. */
   readonly at: number;
-  readonly maySend: boolean;
 }
 
 export class Actions {
@@ -53,7 +52,7 @@ export class Actions {
     const { dice } = this.#site;
     // These are sure to be in force.
     const command = dice.pick([occasion.command, ...commandsIn(Release.first)]);
-    const kind = dice.weighted({ schedule: 4, cancel: 1, effect: 2, send: occasion.maySend ? 2 : 0 });
+    const kind = dice.weighted({ schedule: 4, cancel: 1, effect: 2, send: 2 });
     if (kind === "cancel") return [{ kind, command }];
     if (kind === "effect") return [{ kind, number }];
     if (kind === "send") return this.#drawSends(occasion, number);
@@ -69,7 +68,7 @@ export class Actions {
       : { type: dice.pick(["room", "cart"]), key: dice.pick(KEYS) };
     return Array.from({ length: dice.pick([1, 1, 1, 3]) }, (_, i) => {
       const command = dice.pick(commandsIn(Release.withCarts));
-      const action = this.draw({ ...to, kind: "message", command, at, maySend: true });
+      const action = this.draw({ ...to, kind: "message", command, at });
       return this.send(to, command, action, number + i);
     });
   }

@@ -83,7 +83,7 @@ export class Callers {
     const once = dice.chance(0.5) ? `call ${earlier.length}` : undefined;
     const call = this.draw({ type, key }, command, once);
     if (once !== undefined) this.#repeatable.push(call);
-    else if (!this.#cluster.isRouted && this.#cluster.hasOutcomes(call) && hasCommand(Release.first, call))
+    else if (!this.#cluster.isRouted && hasCommand(Release.first, call))
       this.#ordered.set(running, [...(this.#ordered.get(running) ?? []), call]);
     return this.send(running, call, { isPatient: givenKey !== undefined });
   }
@@ -91,8 +91,7 @@ export class Callers {
   /** A call with a random action, which has not been sent yet. `effect` is as in `Call`. */
   draw(address: Address, command: string, once: string | undefined, effect?: string): Call {
     const at = this.#cluster.site.log.time.wallNow();
-    const maySend = this.#cluster.hasOutcomes(address);
-    const action = this.#actions.draw({ ...address, kind: "call", command, at, maySend });
+    const action = this.#actions.draw({ ...address, kind: "call", command, at });
     return this.#register({ ...address, command, once, action, ...(effect !== undefined && { effect }) });
   }
 
@@ -130,7 +129,6 @@ export class Callers {
 
   async #sendMessages(running: Running, steps: readonly Send[]): Promise<void> {
     const sender = { type: "room", key: KEYS[0]! } as const;
-    if (!this.#cluster.hasOutcomes(sender)) return;
     const action = this.#actions.plain(steps);
     const call = this.#register({ ...sender, command: "one", once: undefined, action });
     await this.send(running, call, { isPatient: true });

@@ -1,5 +1,5 @@
 // The machines of one run, and the model that follows their logs.
-import { PROTOCOL_VERSION, SINCE } from "../../src/base/protocol-versions.js";
+import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import type { ArchiveCheck } from "../archive/archive-check.js";
 import { demand } from "../server/checks/answers.js";
@@ -11,7 +11,7 @@ import type { AccountRelease } from "./careless/account.js";
 import { CountedRuns } from "./counted-runs.js";
 import { Model } from "./model.js";
 import { NodeMachine, type Running, type Surroundings } from "./node-machine.js";
-import { type Address, addressesIn, type Invocation, Release } from "./program.js";
+import type { Address, Invocation } from "./program.js";
 
 const LOOK_MS = 50;
 /** A node that goes by the others' clocks reads them only every ten seconds, and its own drifts in between. */
@@ -46,8 +46,7 @@ export class Cluster implements Surroundings {
   constructor(seed: number, drawOwn?: (dice: Dice) => Partial<Settings>) {
     const dice = new Dice(seed);
     const log = new RunLog(this.time.queue);
-    const draw = dice.next();
-    const first = draw < 0.3 ? SINCE.objects : draw < 0.45 ? SINCE.outcomes : PROTOCOL_VERSION;
+    const first = dice.chance(0.35) ? PREVIOUS_VERSION : PROTOCOL_VERSION;
     const versions = [first, PROTOCOL_VERSION] as const;
     const settings = { ...drawSettings(dice), replaceAfterMs: undefined, versions, ...drawOwn?.(dice) };
     const noStore = (): never => {
@@ -76,15 +75,6 @@ export class Cluster implements Surroundings {
 
   hasCopy(_machine: NodeMachine, _address: Address): boolean {
     return true;
-  }
-
-  /** Whether the object's commands are sure to run on a leader, and so may send messages or be slow. */
-  hasOutcomes(address: Address): boolean {
-    return this.runs.hasOutcomes(this.shardOf(address));
-  }
-
-  get hasOnlyOutcomes(): boolean {
-    return addressesIn(Release.first).every((address) => this.hasOutcomes(address));
   }
 
   onFrozen(machine: NodeMachine, { action: { id } }: Invocation): void {

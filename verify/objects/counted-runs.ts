@@ -1,16 +1,15 @@
 // Tells the model which runs of commands count. A leader's run counts when its batch is first applied, and that of a
 // logged call when it is first executed. Each command's result and digest are also compared between the copies.
-import { SINCE } from "../../src/base/protocol-versions.js";
 import { Overloaded } from "../../src/library/replica/calls/errors.js";
 import { ObjectFailed } from "../../src/objects/index.js";
 import type { Batch } from "../../src/objects/machine/batch.js";
 import type { Ticket } from "../../src/objects/machine/call-sessions.js";
 import { keyIn, typeIn } from "../../src/objects/machine/ids.js";
-import { type LogCommand, operationIn } from "../../src/objects/machine/log-format.js";
-import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
-import { type Objects, Superseded } from "../../src/objects/machine/objects.js";
+import { decodeOperation } from "../../src/objects/machine/log-format.js";
+import type { Objects } from "../../src/objects/machine/objects.js";
 import { perform, type TaskRun } from "../../src/objects/machine/run/tasks.js";
 import type { Parcel, Task, WorkName } from "../../src/objects/machine/tasks.js";
+import type { ObjectMachine } from "../../src/objects/object-machine.js";
 import { type Execution, Executions } from "../../src/testing/executions.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import { demand } from "../server/checks/answers.js";
@@ -33,14 +32,11 @@ interface Made {
 export class CountedRuns {
   /** Some shard has a program in force. */
   hasCatalog = false;
-  /** A copy is executing a command of its log. */
-  isApplying = false;
   readonly #site: Site;
   readonly #model: Model;
   readonly #latestTime: () => number;
   /** By shard. */
   readonly #executions: Executions[] = [];
-  readonly #withOutcomes = new Set<number>();
   /** The batches that are not applied, by shard and id. */
   readonly #made = new Map<string, Made>();
   readonly #tickets = new Set<string>();
@@ -58,11 +54,6 @@ export class CountedRuns {
 
   onCommand(invocation: Invocation): void {
     this.#invocations.push(invocation);
-  }
-
-  /** Whether no call of this shard may be logged any more. */
-  hasOutcomes(shard: number): boolean {
-    return this.#site.settings.versions[0] >= SINCE.outcomes || this.#withOutcomes.has(shard);
   }
 
   /** The runs of leaders that have not counted, so far. */
@@ -89,12 +80,7 @@ export class CountedRuns {
 
   #apply<Result>(apply: () => Result): Result {
     this.#invocations = [];
-    this.isApplying = true;
-    try {
-      return apply();
-    } finally {
-      this.isApplying = false;
-    }
+    return apply();
   }
 
   /** A task that throws has had no effect. */
@@ -117,26 +103,16 @@ export class CountedRuns {
     return result;
   }
 
-  #onExecuted(shard: number, { slot, outcome, thrown, machine, payload }: Execution): void {
+  #onExecuted(shard: number, { slot, outcome, machine, payload }: Execution): void {
     const { objects } = machine as ObjectMachine;
-    const command = machine.proposed!(payload) as LogCommand | null;
-    const operation = command && operationIn(command);
+    const command = machine.proposed!(payload) as object | null;
+    const operation = command && decodeOperation(command);
     const place = `shard ${shard} slot ${slot}`;
     this.hasCatalog ||= objects.catalog.generation > 0;
-    for (const invocation of this.#invocations.splice(0)) {
-      demand(
-        !this.hasOutcomes(shard),
-        () => `outcomesOnly: every copy runs action ${invocation.action.id}, in ${place}`,
-      );
-      this.#model.reached.add("a call is logged for the old Synod");
-      this.#count(place, objects, invocation);
-    }
+    demand(this.#invocations.length === 0, () => `outcomesOnly: every copy runs the program, in ${place}`);
     if ([...objects.catalog.entries.values()].some(({ early }) => early !== undefined))
       this.#model.reached.add("a leader puts its migrations in force early");
-    if (thrown instanceof Superseded) this.#model.reached.add("a logged call comes after the first batch");
-    if (operation?.kind === "routed") this.#noteTicket(shard, operation.routed.ticket);
-    else if (operation?.kind === "effectDone" && thrown === undefined) this.#model.deleteEffect(operation.id);
-    else if (operation?.kind === "outcomes") this.#onBatch(place, shard, objects, operation.batch, outcome);
+    if (operation?.kind === "batch") this.#onBatch(place, shard, objects, operation.batch, outcome);
   }
 
   #onBatch(place: string, shard: number, objects: Objects, batch: Batch, outcome: string): void {
@@ -151,8 +127,6 @@ export class CountedRuns {
       return;
     }
     if (batch.isReservation) reached.add("a leader reserves time for a slow command");
-    if (!this.hasOutcomes(shard)) reached.add("a log goes over from calls to outcomes");
-    this.#withOutcomes.add(shard);
     for (const { task, result, invocations } of this.#made.get(name)?.tasks ?? []) {
       for (const invocation of invocations) this.#count(place, objects, invocation);
       this.#onTask(shard, task, result);

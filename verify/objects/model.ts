@@ -22,7 +22,7 @@ import type { Situation } from "./situations.js";
 
 const FIRST_RETRY_MS = 1000;
 
-export interface Execution extends Pick<Invocation, "text" | "now" | "isLogged" | "version"> {
+export interface Execution extends Pick<Invocation, "text" | "now" | "version"> {
   /** Null if it has succeeded. */
   readonly failure: Reason | null;
   /** In the object's history. */
@@ -196,7 +196,7 @@ export class Model {
 
   /** `latestTime` is the latest time that any right clock may have been taken to show. */
   execute(invocation: Invocation, latestTime: number): void {
-    const { type, key, action, before, version, now, text, isLogged } = invocation;
+    const { type, key, action, before, version, now, text } = invocation;
     const object = this.object(type, key);
     const { history } = object;
     const call = this.calls.get(action.id);
@@ -222,7 +222,6 @@ export class Model {
       text,
       now,
       version,
-      isLogged,
       failure,
       position: history.last,
       order: this.#executions,
@@ -248,7 +247,7 @@ export class Model {
     const ms = now - last.now;
     demand(ms >= ONCE_MS[type], () => `exactlyOnce: action ${action.id} runs again after ${ms} ms`);
     demand(
-      effect === undefined || last.isLogged || this.effects.get(effect)?.isDeleted === true,
+      effect === undefined || this.effects.get(effect)?.isDeleted === true,
       () => `exactlyOnce: action ${action.id} runs again for the effect ${effect}, which is still pending`,
     );
     this.reached.add("a call is repeated after its result has expired");

@@ -13,7 +13,7 @@ import {
   ObjectFailed,
   type ObjectNode,
 } from "../../src/objects/index.js";
-import type { ObjectMachine } from "../../src/objects/machine/object-machine.js";
+import type { ObjectMachine } from "../../src/objects/object-machine.js";
 import type { Simulated } from "../../src/objects/shards/assembly.js";
 import type { Folders } from "../../src/objects/shards/host/copy-folders.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
@@ -198,7 +198,6 @@ export class NodeMachine extends Machine {
     const thread = new Thread(process.life, world.site.log, (invocation) => world.onFrozen(this, invocation));
     this.#thread = thread;
     return programOf(edition, {
-      isLogged: () => world.runs.isApplying,
       onCommand(invocation) {
         world.runs.onCommand(invocation);
         thread.run(invocation);

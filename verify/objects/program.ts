@@ -76,8 +76,6 @@ export interface Invocation extends Address, Pick<ObjectContext, "now" | "versio
   readonly text: string;
   readonly release: number;
   readonly fee: number;
-  /** Every copy runs it, because the log has the call. */
-  readonly isLogged: boolean;
   /** A time limit has ended it. */
   isStopped: boolean;
 }
@@ -92,8 +90,6 @@ export interface Edition {
 }
 
 export interface Observer {
-  /** Whether the command that runs now was logged as a call, and so must do the same in all editions. */
-  isLogged(): boolean;
   /** Called after the steps. It throws if the command is stopped. */
   onCommand(invocation: Invocation): void;
   /** A query has got a state that its release does not expect. */
@@ -168,11 +164,10 @@ function typeOf(type: TypeName, edition: Edition, observer: Observer) {
     const { key, now, version } = context;
     const action = actionIn(command, argument);
     const refusal = command === REFUND ? (argument as Refusal<Action>) : null;
-    const isLogged = observer.isLogged();
-    const fee = isLogged ? 0 : edition.fee;
-    const text = `${action.id} with ${context.random()}${isLogged ? "" : ` and ${edition.random()}`}`;
+    const { fee } = edition;
+    const text = `${action.id} with ${context.random()} and ${edition.random()}`;
     const given = { type, key, now, version, command, action, refusal, before: copyOf(state) };
-    const invocation: Invocation = { ...given, text, release, fee, isLogged, isStopped: false };
+    const invocation: Invocation = { ...given, text, release, fee, isStopped: false };
     state.actions.push(action.id);
     state.cents += (action.cents ?? 0) - fee;
     for (const step of action.steps) take(step, state, context, invocation);
@@ -216,7 +211,7 @@ export function programOf(edition: Edition, observer: Observer): Program {
 }
 
 /** The last release, for a tool that only executes logs. */
-export function offlineProgram(onCommand: Observer["onCommand"] = () => {}): Program {
+export function offlineProgram(): Program {
   const edition = { release: Release.secondMigration, name: "offline", fee: 0, random: () => 0 };
-  return programOf(edition, { isLogged: () => true, onCommand, async onEffect() {} });
+  return programOf(edition, { onCommand() {}, async onEffect() {} });
 }

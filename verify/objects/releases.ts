@@ -1,6 +1,5 @@
 // The releases of a run go forwards and backwards, node by node. The last one may wait until the cluster has shown that
 // the work which the one before blocks delays no other.
-import { SINCE } from "../../src/base/protocol-versions.js";
 import type { Site } from "../server/world/site.js";
 import type { Callers } from "./callers.js";
 import type { Causes } from "./causes.js";
@@ -38,20 +37,16 @@ export function drawFirstRelease({ dice }: Site): number {
   return dice.pick([Release.first, Release.withCarts]);
 }
 
-export function drawReleases({ dice, settings }: Site, first: number): Releases {
+export function drawReleases({ dice }: Site, first: number): Releases {
   const forwards = Object.values<number>(Release).filter((release) => release > first && dice.chance(0.35));
   if (forwards.at(-1) === Release.badMigration) forwards.push(Release.corrected);
-  // A node that replays a logged call needs its command.
-  const mayGoBack = settings.versions[0] >= SINCE.outcomes;
-  if (mayGoBack && first === Release.first && forwards.length === 0)
-    return { first, during: [], last: Release.withCarts };
+  if (first === Release.first && forwards.length === 0) return { first, during: [], last: Release.withCarts };
   const all = [first, ...forwards].flatMap((release) => {
     const earlier = EARLIER.get(release);
-    return earlier !== undefined && mayGoBack && dice.chance(0.6) ? [release, earlier, release] : release;
+    return earlier !== undefined && dice.chance(0.6) ? [release, earlier, release] : release;
   });
   const [last, before = last] = all.toReversed() as [number, number?];
-  const blocks =
-    before === Release.badMigration || (before === Release.first && last === Release.withCarts && mayGoBack);
+  const blocks = before === Release.badMigration || (before === Release.first && last === Release.withCarts);
   return { first, during: all.slice(1, blocks && dice.chance(0.6) ? -1 : undefined), last };
 }
 

@@ -1,6 +1,6 @@
 // One seeded run: a cluster with drawn features serves clients under faults. After those, every alarm, effect and
 // message must run, and every node must show the states of the model.
-import { SINCE } from "../../src/base/protocol-versions.js";
+
 import { ArchiveCheck } from "../archive/archive-check.js";
 import { checkArchive } from "./archive.js";
 import { Callers } from "./callers.js";
@@ -68,7 +68,7 @@ async function play(cluster: Cluster): Promise<void> {
   cluster.supervise().catch(log.fail);
   if (dice.chance(0.8)) await cluster.whole();
 
-  const comparesClocks = size > 1 && versions[0] >= SINCE.clusterTime;
+  const comparesClocks = size > 1;
   const readers = new Readers(cluster);
   const callers = new Callers(cluster);
   const causes = new Causes(cluster, callers);
@@ -88,7 +88,7 @@ async function play(cluster: Cluster): Promise<void> {
   await checkAtRest(cluster, readers);
   if (dice.chance(0.5)) await developCarelessly(cluster);
   const trial = dice.weighted({ none: 8, slow: 1, endless: size >= 3 ? 1 : 0 });
-  if (trial === "none" || !cluster.hasOnlyOutcomes) return;
+  if (trial === "none") return;
   log.tell("-", `trial: ${trial}`);
   await (trial === "slow" ? slowCallIsAnswered : endlessCallCostsOneNode)(cluster, callers);
 }

@@ -15,7 +15,7 @@ export async function injectSlowCommand(cluster: Cluster, callers: Callers): Pro
   const { dice, log } = cluster.site;
   await log.sleep(dice.below(0.7 * FAULTS_MS));
   const key = dice.pick(KEYS);
-  if (cluster.serving.length === 0 || !cluster.hasOutcomes({ type: "room", key })) return;
+  if (cluster.serving.length === 0) return;
   const slowness = dice.chance(0.6)
     ? { ms: dice.pick(SLOW_MS), until: FOR_EVER }
     : { ms: FOR_EVER, until: log.time.wallNow() + ENDLESS_FOR_MS };

@@ -2,7 +2,7 @@
 import { Compacted } from "../../client/api/errors.js";
 import type { Calls, Handling, Method, Service } from "../../client/calls/calls.js";
 import { isLoggedOut, isPassing, isWorthRepeating } from "../../client/calls/server-errors.js";
-import { notAllUpgraded, REFUSALS } from "../../server/etcd/calls/errors.js";
+import { REFUSALS } from "../../server/etcd/calls/errors.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import { KVDefinition, RangeRequest } from "../../transport/proto/gen/rpc.js";
@@ -144,8 +144,7 @@ export class Side {
     const mayPass =
       mayLogIn ||
       isWorthRepeating(error) ||
-      (answer !== undefined && (isPassing(answer) || /too many requests/.test(message))) ||
-      message === notAllUpgraded().message;
+      (answer !== undefined && (isPassing(answer) || /too many requests/.test(message)));
     const isDenial = !mayLogIn && /user name is empty|permission denied|authentication failed/.test(message);
     const advice = isDenial ? `; use ${this.#flagStart}user with a user that has the role root` : "";
     const text = `${this.name}: ${message.replace(/^(etcdserver|synod): /, "")}${advice}`;

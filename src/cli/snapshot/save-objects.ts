@@ -7,7 +7,7 @@ import { isUrl } from "../../library/node/s3/url.js";
 import { ReplayDiffers } from "../../library/replica/startup/survivor.js";
 import { describeCaveats } from "../../objects/machine/caveats.js";
 import type { ObjectTypes } from "../../objects/machine/json-object.js";
-import { type ObjectOptions, objectMachine } from "../../objects/machine/object-machine.js";
+import { type ObjectOptions, objectMachine } from "../../objects/object-machine.js";
 import { formOf } from "../../objects/offline/copies.js";
 import {
   ShardCountUnknown,

@@ -26,6 +26,7 @@ const TWO = shop({ sold: [] }, { migrations: { 2: toList } });
 
 class Shops extends MemoryCluster<unknown, unknown, unknown, unknown> {
   readonly programs: (() => Machine)[];
+  recordsFirstState = true;
 
   constructor(
     program: () => Machine,
@@ -38,7 +39,7 @@ class Shops extends MemoryCluster<unknown, unknown, unknown, unknown> {
 
   override async start(id: number) {
     const replica = await super.start(id);
-    this.embedded(id);
+    if (this.recordsFirstState) this.embedded(id);
     return replica;
   }
 
@@ -175,20 +176,24 @@ test("a program without a migration that its log names stops", async () => {
 });
 
 /** A cluster whose members ran 0.2.0 for 40 orders, and get this release at their next start. */
-async function usedWithLastRelease(): Promise<Shops> {
+async function usedWithOldRelease(): Promise<Shops> {
   const known = new Map([1, 2, 3].map((id) => [id, 4]));
   const c = new Shops(TEN, { knownVersions: known, later: 1, digestInterval: 8 });
+  c.recordsFirstState = false;
   await c.startAll();
-  for (let i = 0; i < 40; i += 1) await c.order();
+  for (let i = 0; i < 40; i += 1) await c.clock.settle(c.replica(1).propose("order"));
   await c.clock.pass(3000);
+  c.recordsFirstState = true;
   assert.equal(c.replica(1).control!.first!.isKnown(), false);
   known.clear();
   return c;
 }
 
 test("a cluster of 0.2.0 records its first state with the upgrade, and no member needs its old log again", async () => {
-  const c = await usedWithLastRelease();
-  await c.roll(TEN);
+  const c = await usedWithOldRelease();
+  for (const id of c.ids) await c.clock.settle(c.replica(id).close());
+  await c.startAll();
+  await c.clock.pass(3000);
   await c.roll(TWO);
   for (const id of c.ids) assert.equal(c.replica(id).control!.first!.isFromProgram(), false);
   assert.deepEqual(c.faultsWith(/differ|migration/), []);
@@ -201,7 +206,7 @@ test("a cluster of 0.2.0 records its first state with the upgrade, and no member
 });
 
 test("a migration that comes together with this release is refused, and nothing is lost", async () => {
-  const c = await usedWithLastRelease();
+  const c = await usedWithOldRelease();
   await c.clock.settle(c.replica(1).snapshot());
   for (const id of c.ids) {
     c.programs[id] = TWO;
@@ -228,16 +233,6 @@ test("a call waits for the machine, however long that takes to open", async () =
   const started = c.start(1);
   assert.equal(await c.order(), 1);
   await started;
-  await c.closeAll();
-});
-
-test("beside a member with 0.2.0, a new cluster with migrations says what it waits for", async () => {
-  const c = new Shops(TWO, { knownVersions: new Map([[3, 4]]) });
-  await c.startAll();
-  await assert.rejects(c.order(), {
-    name: "Unavailable",
-    message: /all replicas must be running, with Synod 0\.3\.0/,
-  });
   await c.closeAll();
 });
 

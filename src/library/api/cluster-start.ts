@@ -1,8 +1,7 @@
 // What a program's calls wait for at a start: that the replica has caught up, and that a new cluster has recorded its
-// first state. Rule: that is proposed only when no member runs Synod 0.2.0, which would ignore it (V7).
+// first state.
 
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
-import { allKnow } from "../../base/protocol-versions.js";
 import { replicaOf, worded } from "../faults/sentence.js";
 import { copyOf } from "../machine/copy.js";
 import type { FirstStateControl, MachineControl } from "../machine/machine.js";
@@ -15,11 +14,10 @@ import { proposeInTime } from "./early-commands.js";
 import { isProgramRecorded } from "./version.js";
 import { pause, waitUntil } from "./waiting.js";
 
-/** A new cluster has recorded its first state a few round trips after it has a leader, unless a member is older. */
+/** How long `ready` waits for what the cluster usually records within a few round trips. */
 const PATIENCE_MS = 1000;
 const RETRY_MS = 100;
-const UNDECIDED =
-  "the cluster has not recorded its first state yet: for that, all replicas must be running, with Synod 0.3.0 or later";
+const UNDECIDED = "the cluster has not recorded its first state yet";
 
 /** Whether the state rests on a first state that is made for later versions, so that no query may see it. */
 export function isGuessed({ control }: { readonly control?: MachineControl | undefined }): boolean {
@@ -32,7 +30,6 @@ export class ClusterStart<C, R, Q, A> {
   /** Nothing waits any more. */
   #isOver = false;
   #hasCaughtUp = false;
-  #patientUntil = Number.POSITIVE_INFINITY;
   /** While there are any, later calls line up behind them. */
   #waitingCalls = 0;
 
@@ -88,10 +85,8 @@ export class ClusterStart<C, R, Q, A> {
   /** On the last replica of a deploy, the first request should find the new version. On the others it cannot. */
   async #programRecorded(signal: CancelSignal | undefined): Promise<void> {
     const replica = this.#replica;
-    // A cluster that starts from a backup or a database learns only now which protocol version all members know.
-    const awaitsProtocol = (): boolean =>
-      replica.control?.first?.isKnown() === true && !allKnow(replica.roster, "manifest");
-    const isRecorded = (): boolean => !awaitsProtocol() && isProgramRecorded(replica);
+    // A new cluster learns only now which protocol version all members know.
+    const isRecorded = (): boolean => replica.takesCommands && isProgramRecorded(replica);
     await waitUntil(replica, isRecorded, { at: this.clock.now() + PATIENCE_MS, signal });
   }
 
@@ -127,16 +122,11 @@ export class ClusterStart<C, R, Q, A> {
   }
 
   #reason(): string {
-    return this.#replica.control?.first?.complaint() ?? UNDECIDED;
+    return this.#replica.control?.first?.complaint() ?? UNDECIDED + this.#replica.explain();
   }
 
   async #decided(signal: CancelSignal | undefined, deadline = Number.POSITIVE_INFINITY): Promise<void> {
-    const isOver = () => !this.#mustWait() || this.clock.now() >= deadline;
-    while (!isOver() && this.#replica.isOpen && signal?.aborted !== true) {
-      const until = this.#patientUntil;
-      const at = until > this.clock.now() ? Math.min(deadline, until) : deadline;
-      await waitUntil(this.#replica, () => isOver() || this.#patientUntil !== until, { at, signal });
-    }
+    await waitUntil(this.#replica, () => !this.#mustWait(), { at: deadline, signal });
   }
 
   #mustWait(): boolean {
@@ -144,10 +134,7 @@ export class ClusterStart<C, R, Q, A> {
     const replica = this.#replica;
     if (!replica.hasMachine) return true;
     if (isGuessed(replica)) return true;
-    const first = replica.control?.first;
-    if (first?.isRequired === false && replica.leader !== 0)
-      this.#patientUntil = Math.min(this.#patientUntil, this.clock.now() + PATIENCE_MS);
-    this.#isOver = first?.isUndecided() !== true || this.clock.now() >= this.#patientUntil;
+    this.#isOver = replica.control?.first?.isUndecided() !== true;
     return !this.#isOver;
   }
 
@@ -187,8 +174,7 @@ export class ClusterStart<C, R, Q, A> {
     if (first === undefined) return;
     void this.#complain(first);
     void this.#saveOldLog(first);
-    const mayPropose = () =>
-      replica.leadingBallot !== 0 && allKnow(replica.roster, "firstState") && first.isDue();
+    const mayPropose = () => replica.leadingBallot !== 0 && replica.takesCommands && first.isDue();
     for (;;) {
       await waitUntil(replica, () => first.isRecorded() || mayPropose());
       if (!replica.isOpen || first.isRecorded()) return;

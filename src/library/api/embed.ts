@@ -114,8 +114,8 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   changeQuorums(quorums: { readonly accept?: number; readonly prepare?: number }): Promise<void>;
   /**
    * Changes the lease with which the leader answers linearizable reads alone; `{ ms: 0 }` turns it off. Without
-   * `drift`, that of the present lease stays. This and `changePriority` reject with `MemberError` while a replica runs
-   * Synod 0.2.0.
+   * `drift`, that of the present lease stays. This and `changePriority` reject with `MemberError` while an upgrade
+   * from Synod 0.4.0 or earlier waits for a replica.
    */
   changeLeaderLease(lease: LeaderLease): Promise<void>;
   /** Changes the priority of a member, from 0 to 1000. Leadership moves to the highest one that is fit to lead. */

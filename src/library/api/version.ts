@@ -79,7 +79,6 @@ function encodeReport(id: number, control: MachineControl, withCommands: boolean
   const writer = new ByteWriter(16);
   writer.varint(id);
   writer.varint(control.version);
-  // Synod 0.2.0 ignores these.
   for (const pair of control.migrationSums ?? []) for (const number of pair) writer.varint(number);
   if (!withCommands) return writer.finish();
   writer.varint(COMMANDS_FOLLOW);
@@ -138,7 +137,7 @@ class Raiser<C, R, Q, A> {
     const isResting =
       this.#failed?.withManifest === withManifest && replica.clock.now() < this.#failed.at + AFTER_FAILURE_MS;
     const members = executing(replica.members());
-    if (isResting || members.length === 0) return;
+    if (isResting || !replica.takesCommands || members.length === 0) return;
     // A new cluster starts at its newest version, and an old one must have recorded its first state.
     if (control.first?.isRequired === true && !control.first.isKnown()) return;
     const version = this.#commonVersion(members.map(({ id }) => recent.get(id)));

@@ -57,8 +57,6 @@ export interface Wording {
   leaveEtcd(path: string): string;
   /** "A refuses B", where B belongs to another cluster, so that its id means nothing here. */
   refusesStranger(self: ReplicaId, stranger: ReplicaId, isForStranger: boolean): string;
-  /** A refusal that a peer has sent, for the log here. Releases up to 0.3.0 send ids, whatever their program. */
-  received(refusal: string): string;
 }
 
 /** For programs that embed the library, and call each of their processes a `noun`. */
@@ -73,7 +71,6 @@ export const libraryWording = (noun: string): Wording => ({
   admit: (how) => (how === "add" ? "addMember" : "addMember with replaces"),
   leaveEtcd: () => "",
   refusesStranger: (self, stranger) => `${noun} ${self} refuses ${noun} ${stranger}`,
-  received: (refusal) => refusal,
 });
 
 export const LIBRARY_WORDING: Wording = libraryWording("replica");

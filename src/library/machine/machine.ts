@@ -57,7 +57,7 @@ export interface Stamp {
   readonly now: number;
   /** 32 random bits, to seed a random number generator. */
   readonly seed: number;
-  /** 96 more, without which seeds repeat after some 100,000 commands. Missing while a replica runs 0.4.0 or earlier. */
+  /** 96 more, without which seeds repeat after some 100,000 commands. Missing in logs of 0.4.0 or earlier. */
   readonly seedExtension?: SeedExtension | undefined;
   /** The command must have no effect once a leader with a higher ballot has begun. */
   readonly ballot?: number | undefined;
@@ -120,11 +120,11 @@ export interface ManifestControl {
 
 /** Records in the log with which state and version a cluster starts, so that later programs start from the same. */
 export interface FirstStateControl {
-  /** A replica calls this before it executes anything: until the first state is recorded, 0.2.0 may take part. */
+  /** A replica calls this before it executes anything: until the first state is recorded, the log is of 0.2.0. */
   attach(): void;
   /** Whether nothing is recorded and no command has been executed. Commands and reads wait meanwhile. */
   isUndecided(): boolean;
-  /** If false, they wait only briefly, because replicas with Synod 0.2.0 would never decide it. */
+  /** Whether the program has migrations, so that its own first state cannot stand in for the recorded one. */
   readonly isRequired: boolean;
   /** Whether the cluster has recorded any. */
   isKnown(): boolean;

@@ -118,8 +118,6 @@ export function namedCommands<View, Commands extends AnyFunctions, Queries exten
     if (argument === undefined) return encodeStamped(json, own);
     const root = `the argument of ${name}`;
     if (checkData(argument, root)) return encodeStamped(`{${json}:${JSON.stringify(argument)}}`, own);
-    if (!versions.isUpgraded)
-      throw new TypeError(`${root} must be JSON until all replicas run Synod 0.3.0 or later`);
     return encodeStamped(stateBytes({ [name]: treeOf(argument) }), own);
   };
 

@@ -541,7 +541,6 @@ test("named machine: in a replica it executes like Synod 0.2.0 until the first s
   first!.attach();
   assert.throws(() => run(machine, "buffer"), /cannot put an instance of Buffer into the state/);
   assert.throws(() => run(machine, "frozen"), /cannot be frozen/);
-  assert.throws(() => run(machine, { at: new Date(0) }), /must be JSON until all replicas run Synod 0\.3\.0/);
   run(machine, "match");
   run(machine, { signUp: "ann" });
   run(machine, { grant: "ann" });

@@ -5,11 +5,11 @@ import { differingPaths } from "./differing-paths.js";
 import { checkNamedOptions } from "./json-options.js";
 import { digestState, readState, stateBytes, stateIn, writeState } from "./json-state.js";
 import { checkData, treeOf } from "./json-value.js";
+import { LegacyRecording } from "./legacy/recording.js";
 import { namedCommands } from "./named-commands.js";
 import type { CallOf, CommandFunctions, NamedMachine, QueryFunctions } from "./named-functions.js";
 import type { Migrations, NamedState } from "./named-state.js";
 import { takeProgress } from "./progress.js";
-import { LegacyRecording } from "./recording/legacy-recording.js";
 import { Recording } from "./recording/recording.js";
 import { addSaving } from "./saving.js";
 

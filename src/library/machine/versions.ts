@@ -35,7 +35,7 @@ const MOST_KEPT_BYTES = 128 << 20;
 const KEPT_OVERHEAD = 128;
 const TOO_LATE =
   "this program has migrations, but the cluster has not recorded its first state: first run the program without " +
-  "them and with its old initial, with Synod 0.3.0 or later on all replicas";
+  "them and with its old initial, on all replicas";
 
 interface VersionsOptions<View> {
   readonly version?: number | undefined;
@@ -67,7 +67,7 @@ export class Versions<View> {
    */
   #kept: Uint8Array[] | null = [];
   #keptBytes = 0;
-  /** A machine that no replica uses, as in a unit test, has no older members beside it. */
+  /** A machine that no replica uses, as in a unit test, has no old log. */
   #isAttached = false;
   #wasFromProgram = false;
   /** Comparing may take long, and the recorded state seldom changes. */

@@ -114,7 +114,7 @@ export class Reception<C extends Connection> {
 
   onRefusal(peer: ReplicaId, payload: Uint8Array): void {
     const text = decodeRefusal(payload);
-    this.faults.tell(peer, fault("REFUSED", say`${(wording) => wording.received(text)}`));
+    this.faults.tell(peer, fault("REFUSED", text));
   }
 
   onMessage(connection: C, from: ReplicaId, payload: Uint8Array): void {

@@ -6,7 +6,6 @@ import { assert } from "../../base/assert.js";
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { isNoSpace } from "../../base/no-space.js";
-import { allKnow } from "../../base/protocol-versions.js";
 import { inTime } from "../../base/wait.js";
 import { isRestoredToken } from "../../paxos/cluster/genesis.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
@@ -289,7 +288,7 @@ export class Replica<C, R, Q, A> {
     if (refusal !== null) throw refusal;
     const machine = this.machine;
     if (ballot !== undefined) checkBallot(ballot, machine);
-    const stamp = this.#stamps.next(this.wallNow(), allKnow(this.roster, "extendedSeeds"), ballot);
+    const stamp = this.#stamps.next(this.wallNow(), ballot);
     const payload = bytesOf(machine, command, stamp);
     const hasTime = this.#running?.time.isReady === true && (isNext || this.#waitingForTime === 0);
     if (hasTime || !usesTime(machine)) return this.#send(payload, signal);
@@ -478,6 +477,11 @@ export class Replica<C, R, Q, A> {
   /** Whether its cluster has started from no backup or file; false until it takes part. */
   get hasBegunEmpty(): boolean {
     return this.#running !== null && !isRestoredToken(this.#running.genesis.token);
+  }
+
+  /** False while commands wait for the roster's version to be raised: in a new cluster, or in an upgrade (V8). */
+  get takesCommands(): boolean {
+    return this.#running?.upgrade.isOpen === true;
   }
 
   /** Whether it takes part without a vote. Cheaper than `members`. */

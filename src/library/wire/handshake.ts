@@ -3,7 +3,7 @@
 
 import { assert } from "../../base/assert.js";
 import { ByteReader, type ByteWriter } from "../../base/bytes.js";
-import { PROTOCOL_VERSION, RELEASES, SINCE } from "../../base/protocol-versions.js";
+import { PREVIOUS_VERSION, PROTOCOL_VERSION, RELEASES, SINCE } from "../../base/protocol-versions.js";
 import { encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { REPLICA, replicaOf, type Sentence, say, type Words } from "../faults/sentence.js";
@@ -38,7 +38,7 @@ export interface Hello {
   readonly run: number;
   /** The newest protocol version that the sender knows. */
   readonly knownVersion: number;
-  /** Only from the side that connects, once its cluster is formed. Version 0.2.0 neither sends nor reads it. */
+  /** Only from the side that connects, once its cluster is formed. */
   readonly caller?: Caller | undefined;
   /** The last runs of the sender's directory, oldest first. Releases before 0.5.0 neither send nor read them. */
   readonly earlierRuns?: readonly Run[];
@@ -175,6 +175,13 @@ export function releaseOf(version: number): string {
 /** Why a replica is refused that does not know `version`, which the cluster uses. */
 export function tooOldText(version: number): string {
   return `its release of Synod is too old for this cluster: install ${releaseOf(version)} or a later one there`;
+}
+
+/** Why this release does not work beside one that knows only `version`, and both ways out (V8). */
+export function skippedReleaseText(version: number): Sentence {
+  const previous = releaseOf(PREVIOUS_VERSION);
+  const ways = say`first upgrade all ${REPLICA}s to ${previous}, or stop all of them and then start them with the new release`;
+  return say`it runs ${releaseOf(version)}, and a rolling upgrade to ${releaseOf(PROTOCOL_VERSION)} must start from ${previous}: ${ways}`;
 }
 
 /**

@@ -17,7 +17,7 @@ export interface Inquiry {
   readonly address: string;
   /** Of its data directory, if it has one: it may have started before. */
   readonly diskId?: string | undefined;
-  /** The name under which it starts, if it has one. Release 0.2.0 neither sends nor reads it. */
+  /** The name under which it starts, if it has one. */
   readonly name?: string | undefined;
   /** From a member that uses discovery. Others ignore it. */
   readonly discovery?: Search | undefined;
@@ -40,7 +40,7 @@ export interface PeerInfo {
   readonly address: string;
   readonly diskId: string;
   readonly token: string;
-  /** Its option `shards`, if it has that. Release 0.4.0 does not tell it. */
+  /** Its option `shards`, if it has that. */
   readonly shards?: number | undefined;
   /** The addresses of other members. */
   readonly knows: readonly string[];
@@ -77,7 +77,7 @@ export interface Assignment {
   readonly members: readonly ClusterMember[];
   /** The new member has no state (W1). */
   readonly isWitness: boolean;
-  /** How many the cluster has, if it has shards. Release 0.4.0 does not tell it. */
+  /** How many the cluster has, if it has shards. */
   readonly shards?: number;
 }
 
@@ -90,7 +90,7 @@ export interface JoinRefusal {
 
 export type Answer = { readonly place: Assignment } | { readonly card: PeerInfo } | JoinRefusal;
 
-export type Sender = Pick<Hello, "clusterId" | "replica" | "diskId" | "run">;
+export type Sender = Pick<Hello, "clusterId" | "replica" | "diskId" | "run" | "knownVersion">;
 
 /** `silence`: why there was no answer, such as an error code. `sender`: a replica of any release says hello first. */
 export type Reply = (Answer | { readonly silence: string }) & { readonly sender?: Sender };

@@ -2,7 +2,7 @@
 // steps: it runs on a draft (`run/`), and the draft's changes are applied. The leader takes the first step and logs the
 // changes, so the copies need no program to stay equal. `docs/internals/objects.md` has the rules.
 
-import { assert } from "../../base/assert.js";
+import { assert, unreachable } from "../../base/assert.js";
 import { crc32 } from "../../base/crc32.js";
 import { StateClosed } from "../../library/machine/machine.js";
 import type { CommandContext } from "../../library/machine/named-functions.js";
@@ -11,29 +11,16 @@ import type { ObjectStore } from "../store/store.js";
 import { applyWrite, type Batch, type BatchName, type Ending, type Rerun } from "./batch.js";
 import { CallSessions } from "./call-sessions.js";
 import { type Catalog, catalogAfter, EMPTY_CATALOG, type Entries, keepingEarly, sumOf } from "./catalog.js";
-import { Draft } from "./draft.js";
 import { ObjectRecording } from "./object-recording.js";
 import type { Types } from "./object-type.js";
-import {
-  type Amendment,
-  type Definition,
-  isMark,
-  type LoggedOperation,
-  type Operation,
-} from "./operations.js";
-import { runLogged } from "./run/logged.js";
+import type { Amendment, Definition, Operation } from "./operations.js";
 import type { Place, Program } from "./run/run.js";
 import { perform } from "./run/tasks.js";
-import { checkVersions, type Fit, fitOf, fitOfType } from "./shapes.js";
+import { type Fit, fitOf, fitOfType } from "./shapes.js";
 import type { Fullness } from "./tasks.js";
 import { NODE_STOPWATCH, type Stopwatch } from "./time-limit.js";
 
 const NO_RECORD = new Uint8Array(0);
-
-/** A logged call had no effect, because the log has outcomes by now, and the program need not be deterministic (O3). */
-export class Superseded extends Error {
-  override readonly message = "calls are no longer logged";
-}
 
 export class Objects implements Program {
   readonly types: Types;
@@ -117,10 +104,9 @@ export class Objects implements Program {
 
   /** Returns what the proposer gets: for a batch or an amendment, whether it was applied. */
   execute(operation: Operation, context: CommandContext): unknown {
-    if (isMark(operation)) return undefined;
     this.changes += 1;
     switch (operation.kind) {
-      case "outcomes":
+      case "batch":
         return this.#apply(operation.batch, context.now);
       case "define":
         return this.#define(operation.definition);
@@ -129,7 +115,7 @@ export class Objects implements Program {
       case "amend":
         return this.#amend(operation.amendment);
       default:
-        return this.#runAndApply(operation, context);
+        return unreachable(operation);
     }
   }
 
@@ -160,25 +146,6 @@ export class Objects implements Program {
     if (delta === null) return null;
     const record = withDelta(this.store.row("objects", id)?.record ?? NO_RECORD, delta);
     return record !== null && crc32(record) === sumBefore ? record.slice() : undefined;
-  }
-
-  #runAndApply(operation: LoggedOperation, { now, random }: CommandContext): unknown {
-    if (this.lastBatch !== null) throw new Superseded();
-    checkVersions(this.catalog.entries, this.ownEntries);
-    const { store } = this;
-    const draft = new Draft(store, this.sessions, this.effectCount);
-    try {
-      return runLogged(
-        { program: this, draft, now, random, time: now, isLogged: true, limitOf: () => null },
-        operation,
-      );
-    } finally {
-      const changes = draft.seal();
-      for (const { table, id, row } of changes) store.write(table, id, row);
-      draft.release(changes);
-      this.effectCount = draft.effectCount;
-      for (const { table, id } of changes) if (table === "objects") this.onChange(id);
-    }
   }
 
   #define({ generation, entries }: Definition): void {

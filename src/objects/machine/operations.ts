@@ -1,7 +1,6 @@
 // What can happen to the objects of one Paxos group. Each operation is one command of its log; `log-format.ts` has
 // the stored form.
 import type { Batch } from "./batch.js";
-import type { Ticket } from "./call-sessions.js";
 import type { Catalog, Entries } from "./catalog.js";
 
 /** A program's call of a command of one object. */
@@ -12,11 +11,6 @@ export interface Call {
   /** The caller's idempotency key; empty if there is none. */
   readonly once: string;
   readonly argument: unknown;
-}
-
-export interface RoutedCall {
-  readonly ticket: Ticket;
-  readonly call: Call;
 }
 
 /** The first alarm of an object, if it is due. */
@@ -36,14 +30,6 @@ export interface FailedEffect {
   readonly time: number;
 }
 
-/** The result of migrating an object from one shape to another. */
-export interface Migrated {
-  readonly id: string;
-  readonly from: number;
-  readonly to: number;
-  readonly state: Uint8Array;
-}
-
 /** A program's types of objects, to be put in force. */
 export interface Definition {
   /** `Objects.catalogRevision` as the leader knew it, so that a delayed command undoes no later one. */
@@ -58,26 +44,8 @@ export interface Amendment {
   readonly entries: Entries;
 }
 
-/** Takes a place in the log, and changes nothing. As an empty list of calls, it needs no new format. */
-export const MARK: Operation = { kind: "batch", calls: [] };
-
-export function isMark(operation: Operation): boolean {
-  return operation.kind === "batch" && operation.calls.length === 0;
-}
-
-/** What Synod 0.4.0 logs in place of outcomes. Every copy runs the program for these. */
-export type LoggedOperation =
-  | { readonly kind: "call"; readonly call: Call }
-  | { readonly kind: "routed"; readonly routed: RoutedCall }
-  | { readonly kind: "batch"; readonly calls: readonly RoutedCall[] }
-  | { readonly kind: "alarm" | "postpone"; readonly due: DueAlarm }
-  | { readonly kind: "migrate"; readonly migrated: Migrated }
-  | { readonly kind: "effectDone"; readonly id: string }
-  | { readonly kind: "effectFailed"; readonly failed: FailedEffect };
-
 export type Operation =
-  | LoggedOperation
-  | { readonly kind: "outcomes"; readonly batch: Batch }
+  | { readonly kind: "batch"; readonly batch: Batch }
   | { readonly kind: "define"; readonly definition: Definition }
   | { readonly kind: "amend"; readonly amendment: Amendment }
   | { readonly kind: "adopt"; readonly catalog: Catalog };

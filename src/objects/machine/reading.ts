@@ -1,13 +1,12 @@
 // Reads one object. If its shape is older than the program expects, a copy is migrated, and the state stays as it is.
 import { assert } from "../../base/assert.js";
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
+import { stateIn } from "../../library/machine/json-state.js";
 import type { QueryContext } from "../../library/machine/named-functions.js";
 import type { Rows } from "../store/store.js";
 import { type CatalogEntry, shapeOf } from "./catalog.js";
 import { keyIn, typeIn } from "./ids.js";
 import type { ObjectQueryContext } from "./json-object.js";
 import type { Objects } from "./objects.js";
-import type { Migrated } from "./operations.js";
 import { migratedCopy } from "./run/migrations.js";
 import { entryExpectedBy, ProgramBehind } from "./shapes.js";
 
@@ -57,13 +56,13 @@ export function stateOf(
   return object.shape < shapeOf(entry) ? migratedCopy(objects, entry, id, object) : object.state;
 }
 
-/** What to log for an outdated object while calls are logged; null for any other. Throws `ObjectFailed`. */
-export function migrationOf(objects: Objects, id: string): Migrated | null {
+/** Migrates a copy of the object, and returns whether that was necessary. Throws `ObjectFailed`. */
+export function tryMigration(objects: Objects, id: string): boolean {
   const entry = entryOf(objects, id);
-  const shape = shapeOf(entry);
   const object = objects.store.get(id);
-  if (object === null || object.shape >= shape) return null;
-  return { id, from: object.shape, to: shape, state: stateBytes(migratedCopy(objects, entry, id, object)) };
+  if (object === null || object.shape >= shapeOf(entry)) return false;
+  migratedCopy(objects, entry, id, object);
+  return true;
 }
 
 /** A type that is not in force yet has no objects, and can be read all the same. */

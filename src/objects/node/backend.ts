@@ -3,10 +3,10 @@ import type { CancelSignal } from "../../base/cancel.js";
 import type { Clock } from "../../base/clock.js";
 import type { WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import type { LogQuery } from "../machine/object-machine.js";
 import type { Call } from "../machine/operations.js";
 import type { Page, Question } from "../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../machine/tasks.js";
+import type { LogQuery } from "../object-machine.js";
 
 /** The reads of a Paxos group that need no program. */
 export type Inspection = Extract<

@@ -7,16 +7,14 @@ import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
 import { type Entries, isInForce, withoutType } from "../machine/catalog.js";
 import { describeId } from "../machine/ids.js";
 import { ObjectFailed } from "../machine/object-failed.js";
-import type { LogQuery } from "../machine/object-machine.js";
 import type { Objects } from "../machine/objects.js";
-import type { Migrated } from "../machine/operations.js";
 import { isInUse, typeInUse } from "../machine/run/purging.js";
 import { ProgramBehind } from "../machine/shapes.js";
 import type { ForgetType, RemoteTask } from "../machine/tasks.js";
 import { UsedTooLate } from "../machine/used-too-late.js";
+import type { LogQuery } from "../object-machine.js";
 import { Forwarder } from "./calls/forwarder.js";
 import { GroupLog, type ObjectReplica } from "./calls/group-log.js";
-import { LoggedCalls } from "./calls/logged-calls.js";
 import type { Pace } from "./calls/pace.js";
 import { Runner } from "./calls/runner.js";
 import { answerForwardedQueries, forwardQuery } from "./deploys/forwarded-queries.js";
@@ -31,8 +29,11 @@ export function notInForce(type: string, command: string, cause: unknown): Unava
   );
 }
 
-export function releasesUnknown(): Unavailable {
-  return new Unavailable("a new cluster takes commands once all its first nodes have been connected");
+/** The error while a group takes no commands (V8). `why` is what its replica explains, if anything. */
+export function releasesUnknown(why = ""): Unavailable {
+  return new Unavailable(
+    `not all nodes are known to run Synod 0.5.0 or later${why || ": the alarms in status() name those that are missing"}`,
+  );
 }
 
 export class Group {
@@ -41,7 +42,6 @@ export class Group {
   readonly log: GroupLog;
   readonly runner: Runner;
   readonly forwarder: Forwarder;
-  readonly logged: LoggedCalls;
   /** How many this node has reported. Each may have left a dead letter. */
   refusedMessages = 0;
   /** Why this program's migrations must not come into force here; null if they may. Only a shard replaces it. */
@@ -52,7 +52,7 @@ export class Group {
   constructor(replica: ObjectReplica, objects: Objects, pace: Pace | null = null) {
     this.replica = replica;
     this.objects = objects;
-    this.log = new GroupLog(replica, objects);
+    this.log = new GroupLog(replica);
     objects.onMissedWrite = (id) => {
       if (this.#isTimeToReport("missed write"))
         replica.report(
@@ -67,9 +67,6 @@ export class Group {
     answerForwardedQueries(replica, objects);
     this.runner = new Runner(this.log, objects, (failure) => this.report(failure), pace);
     this.forwarder = new Forwarder(replica, this.runner, objects.place.shards === 1);
-    this.logged = new LoggedCalls(this.log, (id) =>
-      this.read<Migrated | null>({ migration: id }, { local: true }),
-    );
   }
 
   get isWitness(): boolean {
@@ -93,7 +90,7 @@ export class Group {
   /** One attempt. Rejects with `OutcomeUnknown`, or else it has had no effect. */
   async attempt(task: RemoteTask | ForgetType): Promise<unknown> {
     if (this.isWitness) throw this.witnessRefusal;
-    if (this.log.form !== "outcomes") throw new Unavailable("this needs Synod 0.5.0 or later on all nodes");
+    if (!this.replica.takesCommands) throw releasesUnknown(this.replica.explain());
     if (task.kind === "forgetType") return this.#forgetType(task.type);
     return new Promise((resolve, reject) => this.forwarder.attempt(task, { resolve, reject }));
   }

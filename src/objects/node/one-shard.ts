@@ -33,13 +33,13 @@ export class OneShard implements Backend {
   }
 
   async knowsSafeDeploys({ signal }: ReadOptions = {}): Promise<boolean> {
-    const { replica, objects, log, isWitness, witnessRefusal } = this.#group;
+    const { replica, objects, isWitness, witnessRefusal } = this.#group;
     if (isWitness) throw witnessRefusal;
     if (objects.knowsSafeDeploys) return true;
     await replica.catchUp(signal);
     const at = replica.clock.now() + replica.options.requestTimeoutMs;
-    await waitUntil(replica, () => log.form !== "undecided", { at, signal });
-    if (log.form === "undecided") throw releasesUnknown();
+    await waitUntil(replica, () => replica.takesCommands, { at, signal });
+    if (!replica.takesCommands) throw releasesUnknown(replica.explain());
     return objects.knowsSafeDeploys;
   }
 

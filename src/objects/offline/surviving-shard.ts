@@ -16,7 +16,7 @@ import { changeIn } from "../../paxos/terms/membership-change.js";
 import { commandsOf } from "../../paxos/terms/value.js";
 import type { SqliteDriver } from "../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
-import { machineWithoutProgram, objectMachine } from "../machine/object-machine.js";
+import { machineWithoutProgram, objectMachine } from "../object-machine.js";
 import { ObjectDatabase } from "../store/database.js";
 import { databaseIn, withDatabaseCopy } from "./copies.js";
 import { passingOver, readStoppedCopy, type StoppedCopy, type Warn } from "./stopped-copy.js";

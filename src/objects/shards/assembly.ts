@@ -4,17 +4,17 @@ import type { Platform } from "../../library/node/platform.js";
 import { timesOf } from "../../library/node/replica-options.js";
 import { builtInDriver } from "../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
-import { type ObjectOptions, objectMachine } from "../machine/object-machine.js";
 import type { Objects } from "../machine/objects.js";
 import { Pace } from "../node/calls/pace.js";
 import { type Control, controlOf, type ObjectNode } from "../node/object-node.js";
+import { type ObjectOptions, objectMachine } from "../object-machine.js";
 import type { HostOptions } from "./host/copy.js";
 import type { Folders } from "./host/copy-folders.js";
 import { closeAll, Host } from "./host/host.js";
 import { Hub } from "./hub.js";
 import type { HubPort } from "./mesh/messages.js";
 import { SharedClock } from "./mesh/shared-clock.js";
-import { addNode, drainNode } from "./placement/node-changes.js";
+import { drainNode } from "./placement/node-changes.js";
 import {
   type CheckedPlacementGroup,
   checkPlacementGroup,
@@ -152,7 +152,6 @@ function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {
   return {
     ...controlOf(placementGroup.embedded),
     crashed,
-    addMember: (member) => addNode(hub, member),
     removeMember: (id) => drainNode(hub, id),
     forgetInPlan: (type) => forgetInPlan(placementGroup, type),
     snapshot: (options) => hub.backups.snapshot(options),

@@ -2,7 +2,6 @@
 // the router, the hosts and the other nodes, and gives each part a view of the cluster whenever that changes.
 
 import { assert } from "../../base/assert.js";
-import { SINCE } from "../../base/protocol-versions.js";
 import { every } from "../../base/wait.js";
 import { pause } from "../../library/api/waiting.js";
 import { fault } from "../../library/faults/sentence.js";
@@ -159,7 +158,6 @@ export class Hub implements HubPort {
     if (this.#isPlanConfirmed) checkProgram(plan.catalog.entries, entries);
     assert(this.#plan === null || !isFormed(this.#plan) || isFormed(plan), "shards that are formed stay so");
     this.#plan = plan;
-    this.#multiplexer.isCompact = plan.version >= SINCE.outcomes;
     this.#reportChanged();
   }
 

@@ -86,7 +86,7 @@ export class Readiness {
     if (!hasStarted(view) || routes.every(({ problem }) => problem !== null)) return NOT_SERVING;
     if (this.#hasDoneItsPart) return null;
     const { self, plan, shards } = view;
-    // A leader of release 0.4.0 keeps no list, and its successor begins one with all nodes that it finds.
+    // A plan of release 0.4.0 has no list, and the leader begins one with all nodes that it finds.
     if (plan.arrived === undefined && this.#hasStartedEmpty) this.#isNewWithoutList = true;
     const isNew = this.#isNewWithoutList || plan.arrived?.includes(self) === false;
     if (isNew && !hasArrived(view, self, this.#control.members())) return NOT_ARRIVED;

@@ -25,6 +25,11 @@ export class Sessions {
   /** The origins in the table, in ascending order; null if they must be sorted again. */
   #origins: readonly ReplicaId[] | null = null;
 
+  /** Whether no command has ever been chosen. */
+  get isEmpty(): boolean {
+    return this.#table.size === 0;
+  }
+
   /**
    * Records a chosen command. Returns true if it must be executed, and false if it was executed before or is too old.
    */

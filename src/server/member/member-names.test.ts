@@ -34,20 +34,11 @@ test("a refusal names the same members on both sides, even if they are called 0,
   const door = new Admission(self, { isMember: () => true, refusal: () => "no" });
   const hello = { ...self, replica: 2, to: 3, knownVersion: 5 };
   const received = (theirs: string, sender = wording) =>
-    wording.received(worded(door.refusal({ ...hello, clusterId: theirs }, 0, "h")!, sender, true));
+    worded(door.refusal({ ...hello, clusterId: theirs }, 0, "h")!, sender, true);
   assert.equal(received(clusterId), "member 2 refuses member 1 (h): no");
   assert.match(received("ffff"), /^a member of another cluster refuses this member \(h\): its cluster id/);
   const stranger = door.refusal({ ...hello, clusterId: "ffff" }, 0, "h")!;
   assert.match(worded(stranger, wording), /^this member refuses a member of another cluster \(h\)/);
-});
-
-test("the ids in a refusal of Synod 0.3.0 become names, unless they are of another cluster", () => {
-  const { received } = wordingOf(named("0", "1", "2"));
-  assert.equal(received("replica 3 refuses replica 1 (h): no"), "member 2 refuses member 0 (h): no");
-  assert.equal(
-    received("replica 3 refuses replica 1 (h): its cluster id is a, not b"),
-    "a member of another cluster refuses this member (h): its cluster id is a, not b",
-  );
 });
 
 test("the advice to replace a member is a command that works as printed", () => {

@@ -15,8 +15,6 @@ import { MEMBER } from "../../../src/server/kv/state/accounts.js";
 import { LimitsChangeRequest } from "../../../src/transport/proto/gen/limits.js";
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from "../../../src/transport/proto/gen/rpc.js";
 import { callGateway, logIn } from "../../support/gateway-calls.js";
-import { run } from "../../support/member-cluster.js";
-import { countCalls } from "../../support/replica-mocks.js";
 import { until } from "../../support/until.js";
 import {
   addUser,
@@ -170,14 +168,6 @@ test("passwords: hashes from elsewhere, users without one, and limits", async (t
   ] as const) {
     assert.equal(await outcomeOf(stranger.logIn(name, password)), FAILED);
   }
-});
-
-test("users and roles wait until all members know them", async (t) => {
-  const { replica, port } = await run(t, { version: 4, limits: { drainMs: 0 } });
-  const calls = countCalls(t, replica);
-  const stranger = await strangerAt(t, port);
-  assert.match(await stranger.outcome("roleAdd", { name: "r" }), /needs all members to run Synod 0.3.0/);
-  assert.equal(calls.proposed, 0);
 });
 
 test("the longest user name can log in and use its token, also over HTTP/1.1", async (t) => {

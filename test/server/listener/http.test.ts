@@ -234,11 +234,6 @@ async function firstMetrics(address: string): Promise<string[]> {
   return (await get(address, "/metrics")).text.split("\n").filter((line) => !line.startsWith("#"));
 }
 
-test("the cluster's version stays at 3.6 until all members are upgraded", async (t) => {
-  const { address } = await run(t, { version: 4 });
-  assert.equal(JSON.parse((await get(address, "/version")).text).etcdcluster, "3.6.0");
-});
-
 test("durations of requests are counted by type and outcome", async (t) => {
   const { address, client } = await run(t);
   const put = (key: string) =>

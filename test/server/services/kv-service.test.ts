@@ -268,11 +268,3 @@ test("transactions can be nested 128 levels deep, and deeper ones have too many 
     assert.deepEqual([code, text], [3, "etcdserver: too many operations in txn request"]);
   }
 });
-
-test("transactions that write have at most 49 levels while a member of 0.2.0 may read the log", async (t) => {
-  const { client } = await run(t, { version: 4 });
-  assert.equal((await call(client, TXN, txns, nested(49))).succeeded, true);
-  const { code, text } = await failureOfCall(call(client, TXN, txns, nested(50)));
-  assert.equal(code, 3);
-  assert.match(text, /use at most 49 levels until all members run Synod 0\.3\.0$/);
-});

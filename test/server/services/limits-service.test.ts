@@ -19,7 +19,6 @@ import {
 } from "../../../src/transport/proto/gen/rpc.js";
 import { call, failureOfCall } from "../../support/grpc-calls.js";
 import { type RunOptions, run } from "../../support/member-cluster.js";
-import { countCalls } from "../../support/replica-mocks.js";
 import { until } from "../../support/until.js";
 
 const QUOTA = "quota-backend-bytes";
@@ -109,20 +108,4 @@ test("a client raises an alarm and clears it", async (t) => {
   assert.deepEqual(await alarm(AlarmAction.DEACTIVATE, AlarmType.CORRUPT, 8n), []);
   assert.deepEqual(await alarm(AlarmAction.DEACTIVATE, AlarmType.CORRUPT, 7n), raised);
   await put(0);
-});
-
-test("nothing about limits is proposed while a member may run 0.2.0", async (t) => {
-  const { cluster, machine, replica, store, set, alarm } = await start(t, {
-    version: 4,
-    limitFlags: { [QUOTA]: 1000 },
-  });
-  const calls = countCalls(t, replica);
-  for (const change of [() => set(QUOTA, 5n), () => alarm(AlarmAction.ACTIVATE, AlarmType.NOSPACE)])
-    assert.match((await failureOfCall(change())).text, /needs all members to run Synod 0.3.0/);
-  await cluster.time.skip(1000);
-  assert.deepEqual([calls.proposed, store.limits.quota], [0, 0]);
-  await cluster.kill(machine);
-  machine.version = 5;
-  const upgraded = await cluster.start(machine);
-  await cluster.time.skipUntil(() => upgraded.store.limits.quota === 1000);
 });

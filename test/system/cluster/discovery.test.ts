@@ -7,7 +7,7 @@ import { PROGRAM } from "../../support/checkout.js";
 import { run, startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { until } from "../../support/until.js";
-import { earlierRelease } from "./earlier-release.js";
+import { earlierRelease, PREVIOUS_RELEASE } from "./earlier-release.js";
 
 const SECRET = "a secret that only the members know";
 const DISCOVERING = { discovers: true, env: { SYNOD_PEER_SECRET: SECRET } };
@@ -91,8 +91,8 @@ test("a cluster forms, grows, heals and shrinks; without its majority it waits, 
   assert.equal(await synod(cluster, 0, "get", "color"), "color\nblue");
 });
 
-test("a cluster of 0.2.0, with a witness, changes to discovery while it serves, and then heals", async (t) => {
-  const old = [process.execPath, earlierRelease("0.2.0"), "serve"] as const;
+test("a cluster of the previous release, with a witness, changes to discovery while it serves, and then heals", async (t) => {
+  const old = [process.execPath, earlierRelease(PREVIOUS_RELEASE), "serve"] as const;
   const cluster = await RealCluster.start(3, { command: old, witness: 2 });
   t.after(() => cluster.close());
   await synod(cluster, 0, "put", "color", "blue");

@@ -15,9 +15,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { ROOT } from "../../support/checkout.js";
 
-/** The releases from which a running cluster is upgraded, each with the newest protocol version that it knows. */
+/** The releases that tests run, each with the newest protocol version that it knows. */
 export const RELEASES = {
-  "0.2.0": { commit: "c9bd82e03984d8d1aa469681a8761a81d182366c", version: 4 },
   "0.3.0": { commit: "2585bf19d73b66f277898001f9897aa284acf129", version: 5 },
   "0.4.0": { commit: "3f6b5a77dd6e769414116d51a5d24b1b8f8c4d54", version: 6 },
   "0.5.0": { commit: "853653e499bc20b812bfba6bd63074636038164d", version: 7 },
@@ -25,11 +24,8 @@ export const RELEASES = {
 
 type Release = keyof typeof RELEASES;
 
-/** The releases for a slow test of upgrades: the last one, and in the nightly run all from `first` on. */
-export function releasesSince(first: Release): Release[] {
-  const all = Object.keys(RELEASES) as Release[];
-  return all.slice(process.env.ALL_RELEASES === undefined ? -1 : all.indexOf(first));
-}
+/** The only one from which a running cluster is upgraded. */
+export const PREVIOUS_RELEASE: Release = "0.5.0";
 
 const CACHE = join(ROOT, "node_modules/.cache/synod-releases");
 const PROGRAM = "bin/synod.js";

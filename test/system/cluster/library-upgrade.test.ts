@@ -1,14 +1,14 @@
-// A program with named commands is upgraded while it serves: first its Synod, from an earlier release, and then its
+// A program with named commands is upgraded while it serves: first its Synod, from the previous release, and then its
 // state, by a migration. One replica has a snapshot from that release; the others replay their logs.
 import assert from "node:assert/strict";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { pathToFileURL } from "node:url";
 import * as present from "../../../src/index.js";
 import { freePorts } from "../../support/free-port.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease, type RELEASES, releasesSince } from "./earlier-release.js";
+import { earlierRelease, PREVIOUS_RELEASE } from "./earlier-release.js";
 
 type Synod = typeof present;
 type Shop = { orders: string[]; count?: number };
@@ -32,8 +32,8 @@ function shop({ jsonMachine }: Synod, hasCount: boolean) {
   });
 }
 
-async function upgradeFrom(release: keyof typeof RELEASES, t: TestContext): Promise<void> {
-  const entry = join(earlierRelease(release), "../../dist/src/index.js");
+test("replicas of the previous release get this one, and then a migration", async (t) => {
+  const entry = join(earlierRelease(PREVIOUS_RELEASE), "../../dist/src/index.js");
   const last = (await import(pathToFileURL(entry).href)) as Synod;
   const folder = scratchFolder();
   const port = await freePorts(IDS);
@@ -70,8 +70,4 @@ async function upgradeFrom(release: keyof typeof RELEASES, t: TestContext): Prom
   for (const replica of replicas)
     assert.deepEqual(await replica.queries.all(), { orders, count: orders.length });
   assert.doesNotMatch(faults.join("\n"), /differ|migration/);
-}
-
-for (const release of releasesSince("0.2.0")) {
-  test(`replicas of ${release} get this release, and then a migration`, (t) => upgradeFrom(release, t));
-}
+});

@@ -41,10 +41,8 @@ const USERS = `CREATE TABLE users (id INTEGER PRIMARY KEY); CREATE TABLE notes (
   CREATE TABLE sessions (user REFERENCES users ON DELETE CASCADE); CREATE TABLE a (x); CREATE TABLE b (x)`;
 const REPLACE_USER = "DELETE FROM users; INSERT INTO users VALUES (1)";
 const MIGRATIONS = [USERS, REPLACE_USER, "DROP TABLE a", `${REPLACE_USER}; SELECT 2`, "DROP TABLE b"];
-/** Replicas of 0.4.0 compare their digests once in this many slots. */
-const DIGEST_SLOTS = 1024;
 
-test("replicas of 0.4.0 and of this release agree, and the log of 0.4.0 gives the same rows", async (t) => {
+test("the log of 0.4.0 gives the same rows, and new migrations wait for the end of the upgrade", async (t) => {
   const old = await earlier();
   const ids = [1, 2, 3];
   const place = await placeOf(ids);
@@ -84,19 +82,19 @@ test("replicas of 0.4.0 and of this release agree, and the log of 0.4.0 gives th
     until(async () => (await replicas[0]!.queries.state()).version === version, undefined, {
       timeoutMs: 60_000,
     });
-  const assertState = async (expected: object) => {
-    for (const replica of replicas) assert.deepEqual(await replica.queries.state(), expected);
+  const assertState = async (expected: object, running = replicas) => {
+    for (const replica of running) assert.deepEqual(await replica.queries.state(), expected);
   };
   await replicas[0]!.ready();
   await replicas[0]!.commands.exec("INSERT INTO users VALUES (1); INSERT INTO sessions VALUES (1)");
   for (const id of ids) await restart(id, old, 3);
   await isInForce(3);
 
-  await restart(1, NOW, 5);
-  await restart(2, NOW, 5, true);
-  for (let i = 0; i < DIGEST_SLOTS; i += 1) await replicas[0]!.commands.note();
+  await replicas[0]!.commands.note();
+  await Promise.all(replicas.map((replica) => replica.close()));
+  await Promise.all([restart(1, NOW, 5), restart(2, NOW, 5, true)]);
   // 0.4.0 has run both migrations with foreign keys off, and rounds the rowid.
-  await assertState({ version: 3, sessions: 1, note: "number" });
+  await assertState({ version: 3, sessions: 1, note: "number" }, replicas.slice(0, 2));
 
   await restart(3, NOW, 5);
   await isInForce(5);

@@ -1,4 +1,4 @@
-// A cluster of `synod/sqlite` 0.3.0 is upgraded while it serves, with SQL that this release executes differently.
+// A cluster of `synod/sqlite` 0.3.0 is stopped and upgraded, with SQL that this release executes differently.
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ const IDS = [1, 2, 3];
 /** Replicas compare their digests once in this many slots. */
 const DIGEST_SLOTS = 1024;
 
-test("replicas of 0.3.0 and of this release agree, and the log of 0.3.0 gives the same rows", async (t) => {
+test("the log of 0.3.0 gives the same rows", async (t) => {
   const old = (path: string) =>
     import(new URL(`../dist/src/${path}`, pathToFileURL(earlierRelease("0.3.0"))).href);
   const now = { ...library, ...sqlite };
@@ -46,9 +46,8 @@ test("replicas of 0.3.0 and of this release agree, and the log of 0.3.0 gives th
     return replica.on("fault", ({ text }) => faults.push(text));
   };
   const replicas = IDS.map((id) => start(id, earlier, 1));
-  const restart = async (id: number, release: typeof now, version: number, meanwhile = () => {}) => {
+  const restart = async (id: number, release: typeof now, version: number) => {
     await replicas[id - 1]!.close();
-    meanwhile();
     replicas[id - 1] = start(id, release, version);
     await replicas[id - 1]!.ready();
   };
@@ -62,14 +61,15 @@ test("replicas of 0.3.0 and of this release agree, and the log of 0.3.0 gives th
   assert.deepEqual(await state(), [2, 0], "0.3.0 deletes the posts with the table");
   await assert.rejects(exec(`\ufeff${POST}`), /no statement begins with/);
 
-  let posts = 0;
-  for (const id of IDS) {
-    // The last one executes the log from its beginning.
-    await restart(id, now, 3, () => id === 3 && rmSync(join(folder, "3/sqlite"), { recursive: true }));
-    for (const end = posts + DIGEST_SLOTS; posts < end; posts += 1) await exec(POST);
-  }
-  await until(async () => (await state())[0] === 3, undefined, { timeoutMs: 60_000 });
-  for (const replica of replicas) assert.deepEqual(await replica.queries.state(), [3, posts]);
+  await Promise.all(replicas.map((replica) => replica.close()));
+  // The last one executes the log from its beginning.
+  rmSync(join(folder, "3/sqlite"), { recursive: true });
+  for (const id of IDS) replicas[id - 1] = start(id, now, 2);
+  await replicas[0]!.ready();
+  for (let i = 0; i < DIGEST_SLOTS; i += 1) await exec(POST);
   assert.equal(replicas[2]!.status().counters.snapshotsInstalled, 0);
+  for (const id of IDS) await restart(id, now, 3);
+  await until(async () => (await state())[0] === 3, undefined, { timeoutMs: 60_000 });
+  for (const replica of replicas) assert.deepEqual(await replica.queries.state(), [3, DIGEST_SLOTS]);
   assert.doesNotMatch(faults.join("\n"), /differ/);
 });

@@ -1,21 +1,21 @@
-// Three real processes under load are upgraded, one after the other: from earlier releases to this one, and from this
+// Three real processes under load are upgraded, one after the other: from the last release to this one, and from this
 // one to a release that pretends to be newer. That one computes digests differently and writes commands that this
 // release cannot read, but not before all members know them.
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
 import { CertificateFolder } from "../../../src/transport/tls/certificates-for-tests.js";
 import { PROGRAM } from "../../support/checkout.js";
-import { addUser, callGateway, enableAuth, logIn, postToGateway, ROOT } from "../../support/gateway-calls.js";
+import { addUser, callGateway, enableAuth, logIn } from "../../support/gateway-calls.js";
 import { type Edit, patchedTree } from "../../support/patched-tree.js";
 import { startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease, RELEASES, releasesSince } from "./earlier-release.js";
+import { earlierRelease, PREVIOUS_RELEASE, RELEASES } from "./earlier-release.js";
 import { Workload } from "./workload.js";
 
 const NOW = PROTOCOL_VERSION;
@@ -209,24 +209,22 @@ async function restartWithTls(cluster: RealCluster, certificates: CertificateFol
   await cluster.ready();
 }
 
-for (const transport of ["TCP", "TLS"]) {
-  test(`members of 0.2.0 are upgraded one after the other, and no put at the others fails: ${transport}`, async (t) => {
-    const old = released("0.2.0");
-    const present = releaseAt(PROGRAM, NOW);
-    const cluster = await RealCluster.start(3, { command: old.command });
-    t.after(() => cluster.close());
-    if (transport === "TLS") await restartWithTls(cluster, await CertificateFolder.make(t));
-    await underLoad(cluster, async (workload) => {
-      // So that 0.2.0 has written something on its own.
-      await compareStates(cluster);
-      // The digests do not depend on the transport.
-      await upgrade(cluster, workload, old, present, transport === "TCP" ? USUAL_INTERVAL : SHORT_INTERVAL);
-      if (transport === "TLS") await turnOnLeaseAndPriority(cluster, workload);
-    });
+test("members of the previous release are upgraded one after the other, and no put at the others fails", async (t) => {
+  const old = released(PREVIOUS_RELEASE);
+  const present = releaseAt(PROGRAM, NOW);
+  const cluster = await RealCluster.start(3, { command: old.command });
+  t.after(() => cluster.close());
+  await restartWithTls(cluster, await CertificateFolder.make(t));
+  await underLoad(cluster, async (workload) => {
+    // So that the old release has written something on its own.
+    await compareStates(cluster);
+    await upgrade(cluster, workload, old, present);
+    await turnOnLeaseAndPriority(cluster, workload);
   });
-}
+});
 
-async function upgradeSecured(old: Release, t: TestContext): Promise<void> {
+test("so they are with discovery, a leader lease, a quota and users", async (t) => {
+  const old = released(PREVIOUS_RELEASE);
   const cluster = await RealCluster.start(3, {
     command: old.command,
     discovers: true,
@@ -249,45 +247,46 @@ async function upgradeSecured(old: Release, t: TestContext): Promise<void> {
     { key: btoa("app/a") },
     await logIn(cluster.endpoint(1), app),
   );
-}
+});
 
-for (const name of releasesSince("0.3.0")) {
-  test(`so are members of ${name}, with discovery, a leader lease, a quota and users`, (t) =>
-    upgradeSecured(released(name), t));
-}
-
-test("beside a witness, users and a quota wait for the end of the upgrade, and then survive the leader", async (t) => {
-  const old = released("0.2.0");
-  const cluster = await RealCluster.start(3, { command: old.command, witness: 2 });
+test("a cluster of 0.4.0 is not rolled, but started whole, and then waits until a lost member is removed", async (t) => {
+  const old = released("0.4.0");
+  const present = { command: releaseAt(PROGRAM, NOW).command };
+  const env = { SYNOD_PEER_SECRET: "a secret that only the members know" };
+  const cluster = await RealCluster.start(3, { command: old.command, discovers: true, env });
   t.after(() => cluster.close());
-  const present = { command: releaseAt(PROGRAM, NOW).command, flags: ["--quota-backend-bytes", "100000"] };
-  const put = async (i: number, key: string, bytes: number, token = "") => {
-    const request = { key: btoa(key), value: btoa("x".repeat(bytes)) };
-    return (await postToGateway(cluster.endpoint(i), "kv/put", request, token)).text();
-  };
-  assert.match(await put(0, "app/old", 60_000), /"revision":"2"/);
-  for (const i of [0, 1]) await cluster.restart(i, present);
-  const early = startSynod(["leader", "lease", "500ms", "--endpoints", cluster.endpoint(0)]);
-  assert.equal(await early.ended, 1);
-  assert.match(early.output, /all members to run Synod 0.3.0/);
-  const app = { name: "app", password: "secret" };
-  await assert.rejects(addUser(cluster.endpoint(0), app, "app/"), /all members/);
-  await cluster.restart(2, present);
-  await until(() => [0, 1, 2].every((i) => versionOf(cluster, i) === NOW));
-  await addUser(cluster.endpoint(0), app, "app/");
-  await enableAuth(cluster.endpoint(0));
-  const token = await logIn(cluster.endpoint(0), app);
-  const leader = await cluster.leader();
-  const other = 1 - leader;
-  await callGateway(cluster.endpoint(other), "auth/status", {}, await logIn(cluster.endpoint(other), ROOT));
-  await cluster.signal(leader, "SIGKILL");
+  const synod = (...args: string[]) => startSynod([...args, "--endpoints", cluster.endpoint(0)]).succeeded();
+  const logs = (i: number, pattern: RegExp) =>
+    until(
+      () => pattern.test(cluster.members[i]!.output),
+      () => cluster.outputs,
+      WAIT,
+    );
+  await until(() => [0, 1, 2].every((i) => versionOf(cluster, i) === old.version));
+  await synod("put", "color", "blue");
+
+  await cluster.signal(0, "SIGTERM");
+  cluster.launch(0, present);
+  await logs(0, /it runs Synod 0\.4\.0, .* first upgrade all members to Synod 0\.5\.0, or stop all/);
+  await cluster.restart(0, { command: old.command });
+  await synod("put", "shape", "round");
+
+  const members = await synod("member", "list");
+  await cluster.signal(2, "SIGKILL");
+  rmSync(cluster.dataDir(2), { recursive: true });
+  cluster.launch(2, present);
+  await logs(2, /cannot join the member at \S+ it runs Synod 0\.4\.0/);
+  assert.equal(await synod("member", "list"), members);
+
+  for (const i of [2, 1, 0]) await cluster.signal(i, "SIGKILL");
+  for (const i of [0, 1]) cluster.launch(i, present);
   await cluster.leader();
-  assert.match(await put(other, "app/new", 10, token), /"revision":"3"/);
-  assert.match(await put(other, "other", 10, token), /permission denied/);
-  assert.match(await put(other, "app/new", 10), /user name is empty/);
-  // With what 0.2.0 has stored, this reaches the quota.
-  assert.match(await put(other, "app/large", 60_000, token), /"revision":"4"/);
-  await until(async () => /database space exceeded/.test(await put(other, "app/new", 0, token)));
+  await logs(1, /takes no commands until its upgrade is complete, and waits for member replica-3 /);
+  assert.match(await synod("get", "shape"), /round/);
+  assert.equal(versionOf(cluster, 0), old.version);
+  await synod("member", "remove", "replica-3");
+  await synod("put", "shape", "square");
+  assert.match(await synod("get", "color"), /blue/);
 });
 
 test("members are upgraded to a newer protocol version in the same way, and then cannot go back", async (t) => {

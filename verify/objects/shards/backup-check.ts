@@ -108,7 +108,7 @@ export class BackupCheck {
       else if (isPending) {
         const hasRun = objects.some(({ state }) => state.actions.includes(id));
         demand(
-          !hasRun || call.executions.some(({ isLogged }) => isLogged),
+          !hasRun,
           () => `oneInstant: the effect ${name} is pending, but the result of its action ${id} is not kept`,
         );
       } else

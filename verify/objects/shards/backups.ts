@@ -2,7 +2,6 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { SINCE } from "../../../src/base/protocol-versions.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../../src/objects/index.js";
 import type { PassingTime } from "../../../src/testing/passing-time.js";
@@ -27,7 +26,7 @@ export type Attempt =
 
 /** Resolves with null if faults have prevented it. */
 export async function backUp(cluster: ShardCluster, { callers, causes }: Clients): Promise<Saved | null> {
-  const { dice, log, settings } = cluster.site;
+  const { dice, log } = cluster.site;
   const isMoving = (): boolean => Boolean(cluster.placement?.moves.length);
   causes.isRelaying = true;
   await log.sleep(dice.below(0.7 * FAULTS_MS));
@@ -53,15 +52,12 @@ export async function backUp(cluster: ShardCluster, { callers, causes }: Clients
   if (wasMoving) cluster.reach("a backup is taken during a move");
   if (wasDown) cluster.reach("a backup is taken while a node is down");
   const { caveats } = attempt;
-  if (caveats !== undefined) {
-    demand(
-      settings.versions[0] < SINCE.backupInstant && caveats.stale.length + caveats.missing.length === 0,
-      () => `backsUp: an ordinary backup has the caveats ${JSON.stringify(caveats)}`,
-    );
-    cluster.reach("a backup is taken with the old Synod in the cluster");
-  }
+  demand(
+    caveats === undefined,
+    () => `backsUp: an ordinary backup has the caveats ${JSON.stringify(caveats)}`,
+  );
   const saved = await restore(cluster, check, caveats);
-  if (caveats === undefined) check.oneInstant(causes.relays);
+  check.oneInstant(causes.relays);
   return saved;
 }
 

@@ -2,7 +2,6 @@
 // its copies again, evenly placed. If the run has made a backup, a second cluster may start from that.
 
 import { rm } from "node:fs/promises";
-import { SINCE } from "../../../src/base/protocol-versions.js";
 import { trace } from "../../search/current-run.js";
 import { Callers } from "../callers.js";
 import { developCarelessly } from "../careless/developer.js";
@@ -80,7 +79,7 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
     forEver.catch(log.fail);
   if (dice.chance(0.8)) await cluster.whole();
 
-  const comparesClocks = copies > 1 && versions[0] >= SINCE.clusterTime;
+  const comparesClocks = copies > 1;
   const readers = new Readers(cluster);
   const faults = (most: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
     Array.from({ length: isCalm ? 0 : 1 + dice.below(most) }, () => inject(cluster));

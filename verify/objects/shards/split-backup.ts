@@ -5,7 +5,7 @@ import { withBackup } from "../../../src/library/node/embedded-storage.js";
 import { NodeClock } from "../../../src/library/node/node-clock.js";
 import { type RestoreSource, restore } from "../../../src/library/replica/startup/restoring.js";
 import type { Disk } from "../../../src/library/wal/disk.js";
-import { objectMachine } from "../../../src/objects/machine/object-machine.js";
+import { objectMachine } from "../../../src/objects/object-machine.js";
 import { placementGroupSource } from "../../../src/objects/shards/backups/restoring.js";
 import { partOf } from "../../../src/objects/shards/host/copy-backups.js";
 import type { ObjectStore } from "../../../src/objects/store/store.js";

@@ -73,8 +73,7 @@ async function saveAndCheck(
   // Their first copies were not durable yet. `synod snapshot save` refuses such directories.
   if ((await Promise.all(dataDirs.map(formOf))).every((form) => form === null)) return;
   const file = join(workDir, "wreck", "backup");
-  const replayed: Invocation[] = [];
-  const objects = offlineProgram((one) => void replayed.push(one));
+  const objects = offlineProgram();
   let saved: StoppedBackup;
   try {
     const warn = (text: string): void => demand(!isCalm, () => `savesStopped: ${text}`);
@@ -99,7 +98,6 @@ async function saveAndCheck(
       () => `savesStopped: shard ${shard} is called complete with ${count} copies`,
     );
   }
-  if (replayed.length > 0) cluster.reach("saving stopped nodes executes logged calls");
 
   const { parts } = await split(file, join(workDir, "wreck"), 1);
   await withPart(parts[0]!, (store) => {
@@ -110,8 +108,7 @@ async function saveAndCheck(
       // The logs may end with commands that the run never chose, so the known state may be one on the way there.
       const isOwn = (one: Invocation): boolean => one.type === "room" && one.key === key;
       const last = (store.get(id)?.state as State | undefined) ?? initialIn(Release.first);
-      const replayedStates = replayed.filter(isOwn).map(({ before }) => before);
-      const states = [...replayedStates, ...statesLeadingTo(last, cluster.runs.uncounted.filter(isOwn))];
+      const states = [...statesLeadingTo(last, cluster.runs.uncounted.filter(isOwn))];
       const { history } = model.object("room", key);
       const least = shard.isConfirmed ? history.seenBy(at) : 0;
       demand(

@@ -282,8 +282,8 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     replaceInTurn: mayLose ? (hasSpareNode ? 2 : 12) : 0,
     copiesAreDeleted: mayLose ? 2 : 0,
     replacementCompletesLate: mayLose && cluster.machines.length >= 5 ? 5 : 0,
-    slowCallIsAnswered: cluster.hasOnlyOutcomes && !cluster.isCalm ? 2 : 0,
-    endlessCallCostsOneNode: cluster.hasOnlyOutcomes && mayLose ? 2 : 0,
+    slowCallIsAnswered: !cluster.isCalm ? 2 : 0,
+    endlessCallCostsOneNode: mayLose ? 2 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
   await trials[name](cluster, callers);

@@ -1,9 +1,6 @@
 // The settings of a run's cluster. Each feature is drawn on its own, so that every combination comes up.
-import { PROTOCOL_VERSION, SINCE } from "../../../src/base/protocol-versions.js";
+import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
 import type { Dice } from "./dice.js";
-
-/** The protocol versions of 0.2.0, which lacks the most and so comes up most often, of 0.4.0 and of 0.5.0. */
-const EARLIER_VERSIONS = [SINCE.rosters, SINCE.rosters, SINCE.plainSqlite, SINCE.clusterTime];
 
 const SIZES = [1, 2, 3, 3, 3, 3, 5];
 
@@ -36,7 +33,7 @@ export function drawSettings(dice: Dice): Settings {
     discovers,
     replaceAfterMs: discovers && dice.chance(0.2) ? 3000 : undefined,
     witness: size >= 3 && dice.chance(0.25) ? nameOf(dice.below(size)) : undefined,
-    versions: [dice.chance(0.35) ? dice.pick(EARLIER_VERSIONS) : PROTOCOL_VERSION, PROTOCOL_VERSION],
+    versions: [dice.chance(0.35) ? PREVIOUS_VERSION : PROTOCOL_VERSION, PROTOCOL_VERSION],
     hasUsers: dice.chance(0.5),
     hasUserLimits: dice.chance(0.3),
     quotaBytes: either(0.5, [5000, 15_000, 40_000]),

@@ -1,6 +1,5 @@
 // The machines of one run, with their DNS and their network, and what must hold whatever happens to them.
 
-import { SINCE } from "../../../src/base/protocol-versions.js";
 import type { Identity } from "../../../src/library/replica/ports.js";
 import { payloadIn } from "../../../src/library/wire/frame.js";
 import {
@@ -221,12 +220,8 @@ export class Site implements MachineContext {
   }
 }
 
-/** Over the wire, and without what the sender's release does not know. */
+/** Over the wire. */
 function received(answer: Answer, sender: Identity | null): Reply {
   const reply = decodeAnswer(payloadIn(encodeAnswer(answer), MAX_ANSWER_BYTES)!)!;
-  if (sender === null) return reply;
-  if (!("card" in reply) || sender.knownVersion >= SINCE.recognition) return { ...reply, sender };
-  const { listed: _, ...card } = reply.card;
-  const { replica, leader, refusal } = card.running!;
-  return { card: { ...card, running: { replica, leader, refusal } }, sender };
+  return sender === null ? reply : { ...reply, sender };
 }

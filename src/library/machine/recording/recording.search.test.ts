@@ -3,8 +3,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../../base/random.js";
+import { LegacyRecording } from "../legacy/recording.js";
 import { StateWriter } from "../state-writer.js";
-import { LegacyRecording } from "./legacy-recording.js";
 import { Recording } from "./recording.js";
 
 type Fields = Record<string, unknown>;

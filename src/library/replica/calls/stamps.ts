@@ -11,9 +11,8 @@ export class Stamps {
     this.#randomHex = randomHex;
   }
 
-  /** `isExtended`: all members can read a command with a `seedExtension`. */
-  next(now: number, isExtended: boolean, ballot?: number): Stamp {
-    return new CommandStamp(this, now, isExtended, ballot);
+  next(now: number, ballot?: number): Stamp {
+    return new CommandStamp(this, now, ballot);
   }
 
   /** 32 random bits. */
@@ -28,14 +27,12 @@ class CommandStamp implements Stamp {
   readonly now: number;
   readonly ballot: number | undefined;
   readonly #stamps: Stamps;
-  readonly #isExtended: boolean;
   #seed: number | null = null;
   #extension: SeedExtension | undefined;
 
-  constructor(stamps: Stamps, now: number, isExtended: boolean, ballot: number | undefined) {
+  constructor(stamps: Stamps, now: number, ballot: number | undefined) {
     this.#stamps = stamps;
     this.now = now;
-    this.#isExtended = isExtended;
     this.ballot = ballot;
   }
 
@@ -44,9 +41,9 @@ class CommandStamp implements Stamp {
     return this.#seed;
   }
 
-  get seedExtension(): SeedExtension | undefined {
+  get seedExtension(): SeedExtension {
     const stamps = this.#stamps;
-    if (this.#isExtended) this.#extension ??= [stamps.draw(), stamps.draw(), stamps.draw()];
+    this.#extension ??= [stamps.draw(), stamps.draw(), stamps.draw()];
     return this.#extension;
   }
 }

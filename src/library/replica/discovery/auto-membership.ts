@@ -1,7 +1,6 @@
 // What a running member that uses discovery does in place of an operator (G7 to G9). While it leads, it admits new
 // members and names those that have stayed away too long. It also says when it is ready, and when it may stop.
 
-import { SINCE } from "../../../base/protocol-versions.js";
 import { every, inTime, sleep } from "../../../base/wait.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -197,11 +196,9 @@ export class AutoMembership implements MembershipPolicy {
     }
   }
 
-  /** Resolves with whether the leader has drawn the consequences. An older release draws none. */
+  /** Resolves with whether the leader has drawn the consequences. */
   async #announce(isStopping: boolean, id = this.#replica().options.id): Promise<boolean> {
     const replica = this.#replica();
-    const version = replica.reconciler!.view().knownVersion(replica.leader);
-    if (version > 0 && version < SINCE.voteHandover) return true;
     try {
       const question = encodeRequest({ kind: "announce", id, isStopping });
       return decodeAnswer(await replica.askLeader(question, { topic: Topic.members })) === id;

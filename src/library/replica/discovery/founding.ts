@@ -1,6 +1,7 @@
 // What a member without a place does next, given the cards of the others (G5 to G7). Rule: it joins a cluster if it has
 // ever seen one. Otherwise it pledges its disk to one genesis, and only if everybody who is listed has answered.
 
+import { PREVIOUS_VERSION } from "../../../base/protocol-versions.js";
 import {
   decodeGenesis,
   defaultConfig,
@@ -10,6 +11,7 @@ import {
 } from "../../../paxos/cluster/genesis.js";
 import { fault, REPLICA, Sentence, say, type Words } from "../../faults/sentence.js";
 import { plainToken, shardsDifference } from "../../wal/shard-option.js";
+import { skippedReleaseText } from "../../wire/handshake.js";
 import type { Assignment, PeerInfo, Pledge } from "../../wire/newcomer.js";
 import { newestAssignment } from "../startup/asking.js";
 import type { DiscoverySettings } from "./settings.js";
@@ -57,6 +59,8 @@ export function askerOf({ address, diskId, pledge }: PeerInfo): Asker {
 export function nextStep(view: View): Step {
   const { own, asked } = view;
   const trusted = asked.filter(({ standing }) => standing === "trusted");
+  const oldRelease = releaseObstacle(trusted);
+  if (oldRelease !== null) return wait(oldRelease);
   const assignment = newestAssignment(trusted.map(({ reply }) => reply));
   if (assignment !== undefined) return { kind: "assigned", assignment };
   const all = peersIn(asked).filter(({ diskId }) => diskId !== own.diskId);
@@ -78,6 +82,16 @@ export function nextStep(view: View): Step {
   if (silence !== null) return wait(silence);
   if (!view.hasWaited) return wait(say`looking for the other ${REPLICA}s`);
   return others.some(({ pledge }) => pledge !== undefined) ? following(own, others) : proposing(view, others);
+}
+
+/** The leader of such a cluster would give this member a place, perhaps that of another, and then get no link (V8). */
+function releaseObstacle(trusted: readonly Asked[]): Words | null {
+  for (const { address, reply } of trusted) {
+    const version = reply.sender?.knownVersion ?? PREVIOUS_VERSION;
+    if (version < PREVIOUS_VERSION)
+      return say`cannot join the ${REPLICA} at ${address}: ${skippedReleaseText(version)}`;
+  }
+  return null;
 }
 
 /** A member does not even ask for a place while its option `shards` differs, because it might replace another (H13). */

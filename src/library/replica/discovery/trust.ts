@@ -32,12 +32,12 @@ export function judge(answers: readonly Answered[], listed: readonly string[], a
   const aliases = answers.filter((one) => isListed(one) && infoIn(one)?.diskId === asker.diskId);
   const own = [asker.address, ...aliases.map(({ address }) => address)];
   const scope = new Set([asker.address, ...listed]);
-  // Runs, because an address may be another machine's by now. Release 0.3.0 can only name addresses.
-  const vouched = new Set<number | string | undefined>(asker.linked?.());
+  // Runs, because an address may be another machine's by now.
+  const vouched = new Set<number | undefined>(asker.linked?.());
   const standingOf = (one: Answered): Asked["standing"] => {
     const info = infoIn(one);
     if (info?.running?.isCopy === true) return "foreign";
-    if (vouched.has(one.reply.sender?.run) || vouched.has(one.address)) return "trusted";
+    if (vouched.has(one.reply.sender?.run)) return "trusted";
     const theirs = info?.listed;
     if (theirs !== undefined && areSame(theirs, listed) && (isListed(one) || aliases.length > 0))
       return "trusted";
@@ -52,7 +52,7 @@ export function judge(answers: readonly Answered[], listed: readonly string[], a
   for (let known = -1; known < scope.size + vouched.size; ) {
     known = scope.size + vouched.size;
     for (const info of answers.flatMap((one) => (standingOf(one) === "trusted" && infoIn(one)) || [])) {
-      if (info.running !== undefined) for (const peer of info.running.linked ?? info.knows) vouched.add(peer);
+      if (info.running !== undefined) for (const peer of info.running.linked ?? []) vouched.add(peer);
       else for (const address of [info.address, ...(info.listed ?? [])]) scope.add(address);
     }
   }

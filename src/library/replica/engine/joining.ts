@@ -1,6 +1,7 @@
 // The second phase of a replica: it meets the other members of its cluster. The first start of a cluster ends when all
 // have met (G1); after that it is over as soon as it has begun. A replica whose disk the others do not know stays here.
 
+import { oldestVersionFor } from "../../../base/protocol-versions.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import { REPLICA, say, worded } from "../../faults/sentence.js";
@@ -42,6 +43,7 @@ export class Joining<C, R, Q, A> implements Phase<C> {
       self: options.id,
       members: options.cluster.members,
       clusterId: opened.identity.clusterId,
+      oldestVersion: oldestVersionFor(opened.identity.knownVersion),
       shards: options.shards,
       isRestored: opened.restored !== undefined,
       onOusted: (rivals) => this.#onRivals(rivals),

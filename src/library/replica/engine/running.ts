@@ -1,7 +1,6 @@
 // The third phase of a replica: it takes part in the protocol. `command-path.ts` shows what happens to a command. This
 // file connects the parts around it, and passes on what the core reports.
 
-import { SINCE } from "../../../base/protocol-versions.js";
 import { type Genesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -24,6 +23,7 @@ import { type LocalReplica, MembershipReconciler } from "../members/member-path.
 import { quorumsOf } from "../members/quorum-status.js";
 import { decodeRequest, encodeAnswer } from "../members/requests.js";
 import { RosterWatch } from "../members/roster-watch.js";
+import { UpgradeGate } from "../members/upgrade-gate.js";
 import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import { LogRecall } from "../snapshots/log-recall.js";
 import { LogServer } from "../snapshots/log-server.js";
@@ -56,6 +56,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #standstill: Standstill;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
+  readonly upgrade: UpgradeGate;
   readonly reconciler: MembershipReconciler;
   readonly preferred: PreferredLeader;
   readonly keptState: KeptState;
@@ -86,6 +87,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.#firstRoster = firstRoster(this.genesis);
     this.#core = makeCore(joined);
     this.#standstill = this.#makeStandstill();
+    this.upgrade = this.#makeUpgradeGate();
     this.#path = this.#makePath();
     this.#followExecution();
 
@@ -137,6 +139,21 @@ export class Running<C, R, Q, A> implements Phase<C> {
       now: () => clock.now(),
       isCopying: opened.held.isCopying,
       isExplained: () => executor.isFenced || executor.isReplacing || space.isFull,
+    });
+  }
+
+  #makeUpgradeGate(): UpgradeGate {
+    const { context, opened, peers } = this.#joined;
+    const { options, events } = context;
+    return new UpgradeGate({
+      identity: opened.identity,
+      clock: options.clock,
+      events,
+      executor: opened.executor,
+      peers,
+      versionLimit: options.versionLimit,
+      roster: () => this.roster,
+      onOpened: () => this.wake(),
     });
   }
 
@@ -211,7 +228,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   #makeKnownPast(): KnownPast {
-    const { context, opened, peers } = this.#joined;
+    const { context, opened } = this.#joined;
     const { options, reads, questions } = context;
     const { clock } = options;
     const { executor } = opened;
@@ -221,7 +238,6 @@ export class Running<C, R, Q, A> implements Phase<C> {
       executor,
       checkedUpTo: opened.replayCheck.checkedUpTo,
       catchUp: () => reads.catchUp(clock.now()),
-      knowsPast: (peer) => peers.knownVersion(peer) >= SINCE.checkedReplays,
       onDoubt: (past) => this.#divergence.doubt(past),
     });
   }
@@ -348,6 +364,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       policy: options.policy,
       ownerRules: options.ownerRules,
       versionLimit: options.versionLimit,
+      upgrade: this.upgrade,
       areSettingsShared: options.isUnlisted !== true,
       roster: () => this.roster,
       diskOf: (replica) => opened.bootstrap.diskOf(replica),
@@ -389,7 +406,6 @@ export class Running<C, R, Q, A> implements Phase<C> {
       backupTime: opened.backupTime,
       reportsClocks: options.reportsClocks !== false,
       voters: () => this.voters,
-      roster: () => this.roster,
       propose: (command) => proposals.propose(command, options.clock.now(), undefined),
       onChange: () => context.onTime(),
     });
@@ -398,7 +414,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
   #followRoster(): void {
     this.#path.subscribe(() => this.#noteVersion());
     this.#path.subscribe(() => this.#noteLease());
+    this.#path.subscribe(() => this.upgrade.changed());
     this.#noteLease();
+    this.upgrade.changed();
     this.#path.post({ kind: "protocolVersion", version: this.#version });
   }
 
@@ -428,6 +446,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       post: (event) => {
         if (event.kind === "linkUp" || event.kind === "linkDown") {
           questions.onLink(event.peer);
+          this.upgrade.changed();
           tunnel?.onLink(event.peer, event.kind === "linkUp");
           clock.soon(() => this.time.onPeersChanged());
         } else if (event.kind === "carrying") tunnel?.onCarrying(event.peer);
@@ -593,7 +612,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   explain(): string {
-    return this.#joined.peers.explain(this.leader);
+    const { peers } = this.#joined;
+    const { reason } = this.upgrade;
+    return reason === null ? peers.explain(this.leader) : worded(say`: ${reason}`, peers.wording);
   }
 
   get incarnation(): number {
@@ -656,6 +677,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
    */
   get #mayPropose(): boolean {
     if (this.#joined.context.options.policy?.holdsCommands === true) return false;
+    if (!this.upgrade.isOpen) return false;
     if (this.#isBound) return true;
     const { id } = this.#joined.context.options;
     const { diskId } = this.#joined.opened.identity;
@@ -706,6 +728,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
         ...divergence.alarms,
         ...joined.alarms,
         ...this.#standstill.alarms,
+        ...this.upgrade.alarms,
         ...this.reconciler.alarms,
         ...this.time.alarms,
       ],
@@ -771,6 +794,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   stop(): void {
     this.time.stop();
+    this.upgrade.stop();
     this.preferred.stop();
     this.reconciler.stop();
     this.#path.stop();

@@ -28,7 +28,6 @@ function cluster() {
       catchUp: async () => {
         executor.appliedUpTo = chosenUpTo;
       },
-      knowsPast: () => true,
       onDoubt: ({ slot }: NotedDigest) => doubts.push(`${id} at ${slot}`),
     } as unknown as KnownPastPorts);
     await past.start();

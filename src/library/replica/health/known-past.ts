@@ -28,8 +28,6 @@ export interface KnownPastPorts {
   readonly checkedUpTo: Slot;
   /** Resolves when everything that was chosen before the call is executed. */
   catchUp(): Promise<unknown>;
-  /** Whether the release of `peer` answers such questions. */
-  knowsPast(peer: ReplicaId): boolean;
   /** The state here may differ from the one that had `digest`. */
   onDoubt(digest: NotedDigest): void;
 }
@@ -108,9 +106,7 @@ export class KnownPast {
   }
 
   async #ask(peer: ReplicaId, digest: NotedDigest): Promise<{ vouchedUpTo: Slot; appliedUpTo: Slot }> {
-    const { clock, questions, knowsPast } = this.#ports;
-    // Its release is the one from before the deploy.
-    if (!knowsPast(peer)) return { vouchedUpTo: ALL_SLOTS, appliedUpTo: 0 };
+    const { clock, questions } = this.#ports;
     try {
       const answer = new ByteReader(await questions.askMember(peer, Topic.past, encode(digest), clock.now()));
       return { vouchedUpTo: answer.varint(), appliedUpTo: answer.varint() };

@@ -47,6 +47,8 @@ export interface GoalsView {
   readonly policy?: SizeRule | undefined;
   /** Only in a shard: the protocol version that all nodes know, including those without a copy. */
   readonly versionLimit?: number | undefined;
+  /** As in `UpgradeGate`. */
+  readonly skipsAbsent?: boolean;
   readonly roster: Roster;
   /** The newest one, and its voters. */
   readonly membership: Membership;

@@ -10,7 +10,6 @@
 
 import { bytesEqual } from "../../../base/bytes.js";
 import { checkKnown } from "../../../base/known-options.js";
-import { allKnow } from "../../../base/protocol-versions.js";
 import { sleep } from "../../../base/wait.js";
 import type { BackupRecord } from "../../../paxos/cluster/backup-record.js";
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
@@ -92,6 +91,7 @@ export interface LocalReplica {
   };
   readonly waiters: Waiters;
   readonly isOpen: boolean;
+  readonly takesCommands: boolean;
   readonly leader: ReplicaId;
   readonly voters: readonly ReplicaId[];
   readonly roster: Roster | null;
@@ -154,19 +154,18 @@ export async function saveBackupRecord(here: LocalReplica, record: BackupRecord)
   return JSON.stringify(here.roster?.backups) === JSON.stringify(record);
 }
 
-/** Only when all members know such requests (V7). In a new cluster, that takes a moment after the first election. */
+/** These requests wait like commands (V8). In a new cluster, that takes a moment after the first election. */
 export async function askOnceKnown(here: LocalReplica, request: LeaderRequest): Promise<void> {
   const { clock, requestTimeoutMs } = here.options;
   const end = clock.now() + requestTimeoutMs;
-  const isKnown = () => allKnow(here.roster, "leaderLeasesAndPriorities");
   let patienceMs = REQUEST_WAIT_MS;
-  while (!isKnown() && here.isOpen) {
+  while (!here.takesCommands && here.isOpen) {
     if (clock.now() >= end) throw new Unavailable("there is no leader that could change this setting");
     if (here.leader !== 0) patienceMs -= ASK_AGAIN_MS;
     if (patienceMs < 0) {
       throw new MemberError(
         "MEMBER_TOO_OLD",
-        "this setting needs the whole cluster running, with Synod 0.3.0 or later",
+        "this setting needs the whole cluster running, with Synod 0.5.0 or later",
       );
     }
     await sleep(clock, ASK_AGAIN_MS);
@@ -215,6 +214,7 @@ export interface ReconcilerPorts {
   readonly policy: GoalsView["policy"];
   readonly ownerRules?: GoalsView["ownerRules"];
   readonly versionLimit?: (() => number) | undefined;
+  readonly upgrade: { readonly skipsAbsent: boolean };
   readonly clock: Clock;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   readonly wording: Wording | undefined;
@@ -386,6 +386,7 @@ export class MembershipReconciler {
       policy: this.#ports.policy,
       ownerRules: this.#ports.ownerRules,
       versionLimit: this.#ports.versionLimit?.(),
+      skipsAbsent: this.#ports.upgrade.skipsAbsent,
       linked: peers.linked,
       syncedUpTo: (id) => core.syncedUpTo(id),
       knownVersion: (id) => (id === identity.replica ? identity.knownVersion : peers.knownVersion(id)),

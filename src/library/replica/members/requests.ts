@@ -69,7 +69,7 @@ export type ChangeRequest =
   | LeaderRequest
   /** Has no effect unless the record is the next one. Only from protocol version 7 on. */
   | { readonly kind: "backups"; readonly record: BackupRecord }
-  /** `sizes` follow from `given` and the voters that the caller knows. Release 0.2.0 sends and reads only them. */
+  /** `sizes` follow from `given` and the voters that the caller knows. */
   | { readonly kind: "quorums"; readonly sizes: QuorumSizes; readonly given?: GivenQuorums };
 
 /** Only from protocol version 5 on. `options`: a member was started with them. */

@@ -1,7 +1,6 @@
 // What every running replica does about the roster, whether it leads or not: it connects to the members in it, tells
 // the leader what is to be in it about itself, and stops once it has been removed.
 
-import { allKnow } from "../../../base/protocol-versions.js";
 import type { ClusterMember } from "../../../paxos/cluster/genesis.js";
 import {
   type LeaderOptions,
@@ -180,8 +179,7 @@ export class RosterWatch {
     const { id, clock, leaderOptions = {} } = options;
     const { roster } = this.#ports.state;
     const own = roster.members.find((member) => member.id === id && member.goal !== "gone");
-    if (own === undefined || hasOptions(own, leaderOptions) || !allKnow(roster, "leaderLeasesAndPriorities"))
-      return;
+    if (own === undefined || hasOptions(own, leaderOptions) || !this.#replica.takesCommands) return;
     if (this.#entering !== null || !this.#replica.isOpen) return;
     this.#entering = clock.at(clock.now() + INTRODUCE_MS, () => {
       this.#entering = null;

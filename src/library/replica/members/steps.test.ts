@@ -2,14 +2,14 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SINCE } from "../../../base/protocol-versions.js";
+import { PREVIOUS_VERSION } from "../../../base/protocol-versions.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import { majorityOf } from "../../../paxos/terms/membership.js";
 import { afterRequest, type GoalRequest, type GoalsView } from "./goals.js";
 import { MemberError } from "./member-error.js";
 import { nextStep } from "./steps.js";
 
-const VERSION = SINCE.voteHandover;
+const VERSION = PREVIOUS_VERSION;
 
 function member(id: number, more: Partial<Member> = {}): Member {
   return { id, diskId: `d${id}`, address: `a:${id}`, goal: "voter", ...more };
@@ -194,8 +194,6 @@ test("with a size, absent voters beyond it lose their votes, but only if the clu
   assert.deepEqual(nextStep(view(stopping, [1, 2, 3, 4], { policy })), swap);
   assert.deepEqual(nextStep(view(stopping, [1, 2, 4], { policy })), { kind: "wait", awaited: [] });
   assert.deepEqual(nextStep(view(four, [1, 2, 4], { policy })), { kind: "change", voters: [1, 2, 4, 3] });
-  const earlier = view(stopping, [1, 2, 4], { policy, knownVersion: () => VERSION - 1 });
-  assert.deepEqual(nextStep(earlier), { kind: "change", voters: [1, 2, 4, 3] });
   const shrinking = four.with(3, member(4, { goal: "gone" }));
   assert.deepEqual(nextStep(view(shrinking, [1, 2, 4], { policy, linked: [2, 4] })), {
     kind: "change",

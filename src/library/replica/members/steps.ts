@@ -78,12 +78,17 @@ function lags(view: GoalsView, id: ReplicaId): boolean {
   return !isConnected(view, id) || (id !== view.membership.witness && view.syncedUpTo(id) < view.from - 1);
 }
 
-/** What every member understands; 0 if one of them is not connected. */
+/** What every member understands; 0 if that has to wait for one that is not connected. */
 function versionOf(view: GoalsView): number {
   const versions = view.roster.members
     .filter((member) => hasStarted(view, member))
-    .map(({ id }) => (isConnected(view, id) ? view.knownVersion(id) : 0));
+    .map(({ id }) => (isConnected(view, id) ? view.knownVersion(id) : versionOfAbsent(view, id)));
   return Math.min(...versions, view.versionLimit ?? Number.POSITIVE_INFINITY);
+}
+
+function versionOfAbsent(view: GoalsView, id: ReplicaId): number {
+  if (view.skipsAbsent !== true) return 0;
+  return view.knownVersion(id) || Number.POSITIVE_INFINITY;
 }
 
 /** Others have no data yet. If their release is too old for the version, they are told so when they connect. */

@@ -2,7 +2,6 @@
 // harder to reach. So while there are more voters than the size, it gives up its vote if that is what keeps the cluster
 // as tolerant as its size promises.
 
-import { SINCE } from "../../../base/protocol-versions.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { membershipAfter, spareVoters } from "../../../paxos/terms/membership.js";
@@ -25,10 +24,10 @@ export interface MembershipPolicy extends SizeRule {
   stop(): void;
 }
 
-/** Whether the member is connected, and has not said that it is about to stop. Earlier versions ignore the latter. */
+/** Whether the member is connected, and has not said that it is about to stop. */
 export function isPresent(view: GoalsView, id: ReplicaId): boolean {
   const isStopping = view.roster.members.some((member) => member.id === id && member.isStopping);
-  return isConnected(view, id) && (!isStopping || view.knownVersion(view.self) < SINCE.voteHandover);
+  return isConnected(view, id) && !isStopping;
 }
 
 /** Whether `voters` would survive fewer failures now than a healthy cluster of the size does. */

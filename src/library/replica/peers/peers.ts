@@ -17,7 +17,7 @@ import {
 } from "../../../paxos/terms/membership.js";
 import { errorOf, REPLICA, say, type Words, worded } from "../../faults/sentence.js";
 import type { Wording } from "../../faults/wording.js";
-import { type Caller, type Hello, tooOldText } from "../../wire/handshake.js";
+import { type Caller, type Hello, skippedReleaseText, tooOldText } from "../../wire/handshake.js";
 import type { Answer, Inquiry } from "../../wire/newcomer.js";
 import type { BundleMessage, PeerMessage } from "../../wire/peer-message.js";
 import { isProgramMessage, type ProgramMessage } from "../../wire/question-messages.js";
@@ -45,6 +45,8 @@ export interface PeersOptions
   readonly self: ReplicaId;
   readonly members: ClusterConfig["members"];
   readonly clusterId: string;
+  /** A replica that does not know this protocol version is refused (V8). */
+  readonly oldestVersion: number;
   readonly shards?: number | undefined;
   readonly bootstrap: Bootstrap;
   readonly runs: KnownRuns;
@@ -279,9 +281,10 @@ export class Peers implements NetworkHandlers {
   }
 
   refusal(peer: Identity): Words | null {
-    const { roster, runs } = this.#options;
+    const { roster, runs, oldestVersion } = this.#options;
     this.#versions.set(peer.replica, peer.knownVersion);
     const version = roster()?.version ?? 0;
+    if (Math.max(peer.knownVersion, version) < oldestVersion) return skippedReleaseText(peer.knownVersion);
     if (peer.knownVersion < version) return tooOldText(version);
     return this.#isStopped ? null : runs.refusal(peer);
   }

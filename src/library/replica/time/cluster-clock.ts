@@ -29,8 +29,6 @@ export interface ClusterClockPorts {
   /** The voters other than this replica. */
   others(): readonly ReplicaId[];
   isLinked(peer: ReplicaId): boolean;
-  /** Whether its release answers questions for the time. */
-  tellsTime(peer: ReplicaId): boolean;
   /** The time of the last command; 0 if it is unknown. */
   stateTime(): number;
   /** Called after every comparison. */
@@ -130,8 +128,8 @@ export class ClusterClock {
   }
 
   get #askable(): ReplicaId[] {
-    const { others, isLinked, tellsTime } = this.#ports;
-    return others().filter((peer) => isLinked(peer) && tellsTime(peer));
+    const { others, isLinked } = this.#ports;
+    return others().filter((peer) => isLinked(peer));
   }
 
   #ask(peer: ReplicaId): void {
@@ -151,7 +149,7 @@ export class ClusterClock {
   }
 
   #compare(): void {
-    const { self, clock, isLinked, tellsTime } = this.#ports;
+    const { self, clock } = this.#ports;
     const others = this.#ports.others();
     const own = clock.wallNow() - clock.now();
     if (hasJumped(own, this.#own)) this.#askedAllAt = clock.now();
@@ -171,14 +169,13 @@ export class ClusterClock {
     // Two clocks that disagree need a third, whose replica may be about to connect.
     const isTied = !isConfirmed && current.length === 1 && others.length > 1;
     const isAwaiting = (awaited.length > 0 || isTied) && clock.now() < this.#askedAllAt + PATIENCE_MS;
-    const cannotCompare = others.length === 0 || others.some((peer) => isLinked(peer) && !tellsTime(peer));
     // A tie that has been decided for lack of a third clock stays so during the next round.
     const staysKnown = this.#isKnown && current.length > 0;
     this.#isKnown =
       staysKnown ||
       isConfirmed ||
       current.length >= 2 ||
-      (!isAwaiting && (theirs.length > 0 || cannotCompare));
+      (!isAwaiting && (theirs.length > 0 || others.length === 0));
     if (isAwaiting || (awaited.length > 0 && !this.#isKnown)) this.#askAgain(awaited);
     if (!isAwaiting) this.#judge(clocks, median);
     this.#ports.onCompared();

@@ -2,13 +2,11 @@
 // time back if it is ahead all the same (T2). Rule: that happens only when the operator asks for it, or before the
 // first command of a cluster that was restored from a backup, because programs rely on a time that never goes back.
 
-import { allKnow, SINCE } from "../../../base/protocol-versions.js";
 import { sleep } from "../../../base/wait.js";
-import type { Roster } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { advice, fault, say, type Words } from "../../faults/sentence.js";
 import type { StateMachine, TimeControl } from "../../machine/machine.js";
-import { isBusy, Unavailable } from "../calls/errors.js";
+import { isBusy } from "../calls/errors.js";
 import type { Questions } from "../calls/questions.js";
 import type { Clock, EngineEvents } from "../ports.js";
 import { type ClockAlarm, ClusterClock } from "./cluster-clock.js";
@@ -31,13 +29,12 @@ export interface TimekeeperPorts {
   readonly machine: Machine;
   readonly questions: Questions;
   readonly events: Pick<EngineEvents, "onFault" | "onWell" | "onBroken">;
-  readonly peers: { readonly linked: readonly ReplicaId[]; knownVersion(replica: ReplicaId): number };
+  readonly peers: { readonly linked: readonly ReplicaId[] };
   /** The time of the backup that this replica has started from; 0 if it has not. */
   readonly backupTime: number;
   /** False if another replica on the same machine reports wrong clocks. */
   readonly reportsClocks: boolean;
   voters(): readonly ReplicaId[];
-  roster(): Roster;
   propose(command: Uint8Array): Promise<unknown>;
   /** `isReady` may have changed. */
   onChange(): void;
@@ -61,7 +58,6 @@ export class Timekeeper {
       questions,
       others: () => ports.voters().filter((voter) => voter !== self),
       isLinked: (peer) => peers.linked.includes(peer),
-      tellsTime: (peer) => peers.knownVersion(peer) >= SINCE.clusterTime,
       stateTime: () => this.#control?.now() ?? 0,
       onCompared: () => this.#check(),
       onBroken: (error) => events.onBroken(error),
@@ -110,8 +106,6 @@ export class Timekeeper {
     const control = this.#control;
     const now = this.now();
     if (control === undefined || control.now() <= now) return;
-    if (!allKnow(this.#ports.roster(), "clusterTime"))
-      throw new Unavailable("the time can be reset only when all replicas run Synod 0.5.0 or later");
     await this.#ports.propose(control.reset(control.now(), now));
     this.#check();
   }
@@ -121,11 +115,9 @@ export class Timekeeper {
     return (this.#control?.now() ?? 0) - this.now();
   }
 
-  /** A member with an earlier release could not follow a reset, so then the time stays, and there is an alarm. */
   get #hasTimeOfBadBackup(): boolean {
-    const { backupTime, peers } = this.#ports;
-    if (backupTime === 0 || backupTime !== this.#control?.now() || this.#aheadMs < FAR_AHEAD_MS) return false;
-    return peers.linked.every((peer) => peers.knownVersion(peer) >= SINCE.clusterTime);
+    const { backupTime } = this.#ports;
+    return backupTime !== 0 && backupTime === this.#control?.now() && this.#aheadMs >= FAR_AHEAD_MS;
   }
 
   #check(): void {

@@ -1,8 +1,8 @@
 // Runs the call of a program: at most once for its ticket, and at most once for its `once`. A refusal is an outcome
 // like any other.
 import { limitedBytes, resultIdOf } from "../../store/records.js";
-import type { Call, RoutedCall } from "../operations.js";
-import { type Packed, pack, refusalRecord, resultRecord, unpack } from "../outcomes.js";
+import type { Call } from "../operations.js";
+import { type Packed, pack, refusalRecord, resultRecord } from "../outcomes.js";
 import { encodePlainly } from "./classes.js";
 import { type Done, prepare, runCommand } from "./commands.js";
 import { keepResult, keptResult } from "./pins.js";
@@ -17,16 +17,8 @@ export interface Endings<T> {
   refused(thrown: unknown): T;
 }
 
-/** For a logged call without a ticket, whose caller's node runs the command itself. */
-export const AS_THEY_ARE: Endings<unknown> = {
-  repeated: (record) => unpack(record),
-  returned: (result) => result,
-  refused(thrown) {
-    throw thrown;
-  },
-};
-
-const packedResult = (result: unknown): Packed => pack(result, "the result of a command", limitedBytes);
+export const packedResult = (result: unknown): Packed =>
+  pack(result, "the result of a command", limitedBytes);
 const keptRecord = (result: unknown): Uint8Array => resultRecord(result, "the result of a call with once");
 
 /** With shards, an outcome is only what can be sent to another node. */
@@ -35,9 +27,6 @@ export const PACKED: Endings<Packed> = {
   returned: (result) => encodePlainly(result, packedResult),
   refused: refusalRecord,
 };
-
-/** Synod 0.4.0 refuses a command whose result has a class, and its logs must give the same state. */
-const PACKED_AS_LOGGED: Endings<Packed> = { ...PACKED, returned: packedResult };
 
 /** Throws `NotRun`, and interruptions. */
 export function runCall<T>(run: Run, { id, command, once, argument }: Call, endings: Endings<T>): T {
@@ -63,9 +52,4 @@ export function runCall<T>(run: Run, { id, command, once, argument }: Call, endi
     if (resultId !== null) keepResult(run, id, once, resultId, refusalRecord(error));
     return endings.refused(error);
   }
-}
-
-/** A logged call that may arrive several times, through any member. Also throws `Forgotten`. */
-export function runRouted(run: Run, { ticket, call }: RoutedCall): Packed {
-  return run.draft.sessions.once(ticket, run.now, () => runCall(run, call, PACKED_AS_LOGGED));
 }

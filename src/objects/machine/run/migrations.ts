@@ -1,6 +1,5 @@
 // Brings the state of an object to the shape that the catalog asks for.
 import { copyOf } from "../../../library/machine/copy.js";
-import { stateIn } from "../../../library/machine/json-state.js";
 import { MAP, OBJECT, SET } from "../../../library/machine/state-format.js";
 import { kindOf } from "../../../library/machine/storable.js";
 import { isPromise } from "../../../library/machine/synchronous.js";
@@ -8,8 +7,7 @@ import { limitedBytes, type ObjectValue, objectRecord } from "../../store/record
 import type { CatalogEntry } from "../catalog.js";
 import { keyIn, typeIn } from "../ids.js";
 import { ObjectFailed } from "../object-failed.js";
-import type { Migrated } from "../operations.js";
-import { NeedsMoreTime, NotRun, type Program, type Run } from "./run.js";
+import { NeedsMoreTime, NotRun, type Program } from "./run.js";
 
 /** Calls each migration through `guard`. Throws `ObjectFailed`. */
 export function migratedCopy(
@@ -40,11 +38,4 @@ export function migratedCopy(
     }
   }
   return state;
-}
-
-/** No command changes an outdated object, so its shape says whether it still has the state that was migrated. */
-export function takeMigrated({ draft }: Run, { id, from, to: shape, state }: Migrated): void {
-  const object = draft.get(id);
-  if (object?.shape !== from) return;
-  draft.putObject(id, { shape, alarms: object.alarms, state: stateIn(state) as object });
 }

@@ -29,7 +29,6 @@ import { argumentOf } from "../../machine/run/tasks.js";
 import type { CallTask, LocalCaller, Original } from "../../machine/tasks.js";
 import { type Group, notInForce, releasesUnknown } from "../group.js";
 import { type Asker, grows } from "./batch-maker.js";
-import { NoLongerLogged } from "./logged-calls.js";
 import { Reruns } from "./reruns.js";
 import { TicketCounter } from "./tickets.js";
 
@@ -97,8 +96,6 @@ export class OwnCalls {
   #waitingBytes = 0;
   #sentBytes = 0;
   #calls = 0;
-  /** Those in flight. They may come back, and so no call is sent to the leader before they have ended. */
-  #loggedCalls = 0;
   /** A call has failed, so those that follow wait with it for the next check. */
   #isPaused = false;
   #isScheduled = false;
@@ -183,11 +180,10 @@ export class OwnCalls {
   }
 
   #sendUnsent(): void {
-    const { replica, log, isWitness } = this.#group;
+    const { replica, isWitness } = this.#group;
     if (isWitness) for (const pending of this.#unsent) this.#giveUp(pending, this.#group.witnessRefusal);
     if (this.#isPaused || !replica.isOpen || !replica.isReadable) return;
-    if (replica.leader === 0 || log.form === "undecided") return;
-    if (log.form === "outcomes" && this.#loggedCalls > 0) return;
+    if (replica.leader === 0 || !replica.takesCommands) return;
     for (const pending of this.#unsent) {
       if (this.#isPaused) return;
       if (this.#sentBytes > 0 && this.#sentBytes + pending.bytes > SENT_BYTES) return;
@@ -195,8 +191,7 @@ export class OwnCalls {
       this.#unsent.delete(pending);
       this.#sentBytes += pending.bytes;
       pending.attempt = new Attempt(pending, this.#onFailure);
-      if (log.form === "calls") this.#logCall(pending);
-      else this.#attempt(pending, pending.attempt);
+      this.#attempt(pending, pending.attempt);
     }
   }
 
@@ -216,28 +211,6 @@ export class OwnCalls {
       return;
     }
     forwarder.attempt(task, attempt);
-  }
-
-  /** Such a call is in the hands of the replica, which repeats it after a change of leader. */
-  #logCall(pending: Pending): void {
-    const { id, command, once, signal } = pending;
-    const call: Call = { id, command, once, argument: unpack(pending.argument) };
-    this.#forget(pending);
-    this.#loggedCalls += 1;
-    const onFailure = (error: unknown): void => {
-      if (!(error instanceof NoLongerLogged) || signal?.aborted) pending.reject(error);
-      else {
-        this.#admit(pending);
-        this.#isPaused = true;
-      }
-    };
-    void this.#group.logged
-      .proposeMigrating(id, { kind: "call", call }, signal)
-      .then(pending.resolve, onFailure)
-      .then(() => {
-        this.#loggedCalls -= 1;
-        this.#schedule();
-      });
   }
 
   readonly #onFailure = (pending: Pending, error: unknown): void => {
@@ -316,10 +289,10 @@ export class OwnCalls {
   }
 
   #whyNotRun({ id, command, reason }: Pending, circumstances: string): Error {
-    const { replica, log } = this.#group;
+    const { replica } = this.#group;
     if (replica.leader === 0 || !replica.isReadable) return replica.notReady();
     if (!this.#group.isInForce(typeIn(id), command)) return notInForce(typeIn(id), command, undefined);
-    if (log.form === "undecided") return releasesUnknown();
+    if (!replica.takesCommands) return releasesUnknown(replica.explain());
     if (reason !== "") return new Unavailable(`the command was not run ${circumstances}`);
     return new Overloaded(
       `the command was not sent ${circumstances}: it waited for those before it; try again later`,
@@ -337,7 +310,7 @@ export class OwnCalls {
   #reject({ id, reject }: Pending, error: unknown): void {
     // An error from the leader has lost its cause. This node's migration probably throws the same.
     if (error instanceof ObjectFailed && error.cause === undefined && this.#group.objects.fit !== "behind")
-      this.#group.read({ migration: id }, { local: true }).then(() => reject(error), reject);
+      this.#group.read({ tryMigration: id }, { local: true }).then(() => reject(error), reject);
     else reject(error);
   }
 

@@ -308,7 +308,7 @@ export class Runner {
       flight.isSkipped = true;
     };
     void this.#log
-      .propose({ kind: "outcomes", batch })
+      .propose({ kind: "batch", batch })
       .then((isApplied) => (isApplied === true ? onApplied() : onSkipped()), onFailed)
       .then(() => this.#afterLanding());
   }

@@ -21,13 +21,13 @@ const PROGRAM_WAIT_MS = 5000;
 
 /** Does them whenever this node leads the group, and sees to it that it does so only with a program that fits. */
 export function takeDuties(group: Group, cluster: Cluster): void {
-  const { replica, objects, log } = group;
+  const { replica, objects } = group;
   const hasJoined = (): boolean =>
     replica.isReadable &&
     replica.isTimeReady &&
     replica.leader !== 0 &&
     objects.catalog.generation > 0 &&
-    log.form !== "undecided";
+    replica.takesCommands;
   const mayBegin = waitUntil(replica, hasJoined).then(() => group.untilOwnInForce(PROGRAM_WAIT_MS));
   void stopOnMismatch(group);
   void keepLeaderFitting(group);
@@ -35,23 +35,15 @@ export function takeDuties(group: Group, cluster: Cluster): void {
     await untilCanceled(mayBegin, signal);
     setMaxListeners(0, signal);
     const workOff = (work: DueWork): Promise<void> => new DueWorker(group, work, signal).workOff();
-    const withOutcomes = async (): Promise<unknown> => {
-      await waitUntil(replica, () => log.form === "outcomes", { signal });
-      const betweenShards =
-        cluster.shards === 1
-          ? []
-          : [workOff(channelWork(group, cluster)), watchFullInboxes(group, cluster, signal)];
-      return Promise.all([
-        workOff(inboxWork(group)),
-        keepHouse(group, cluster, signal),
-        limitDeadLetters(group, signal),
-        ...betweenShards,
-      ]);
-    };
-    await Promise.all([
+    const duties = [
       workOff(alarmWork(group)),
       workOff(effectWork(group, cluster, signal)),
-      withOutcomes(),
-    ]);
+      workOff(inboxWork(group)),
+      keepHouse(group, cluster, signal),
+      limitDeadLetters(group, signal),
+    ];
+    if (cluster.shards > 1)
+      duties.push(workOff(channelWork(group, cluster)), watchFullInboxes(group, cluster, signal));
+    await Promise.all(duties);
   });
 }

@@ -19,7 +19,7 @@ import { effectsWithSuspicion } from "./suspicion.js";
 const EFFECT_TIMEOUT_MS = 60_000;
 
 export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal): DueWork {
-  const { replica, objects, log, runner, logged } = group;
+  const { replica, objects, runner } = group;
   const callable = effectObjects(objects.types, cluster);
   const runEffect = effectsWithSuspicion(group, cluster, term);
   const attemptAndRecord = async (id: string): Promise<void> => {
@@ -44,7 +44,7 @@ export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal)
             failed: { id, time: replica.wallNow() },
             error: messageOf(failure.cause),
           } as const);
-    await (log.form === "calls" ? logged.propose(ending) : runner.perform(ending));
+    await runner.perform(ending);
   };
   return {
     table: "effects",

@@ -1,7 +1,6 @@
 // Makes a backup of all shards: the snapshot file that a node with one shard and the same objects would have.
 // Rule: it is of one instant (H10) and has every command that was acknowledged before it began, or it has caveats.
 import { rm } from "node:fs/promises";
-import { allKnow } from "../../../base/protocol-versions.js";
 import type { OwnOptions } from "../../../library/create-replica.js";
 import { withBackup } from "../../../library/node/embedded-storage.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
@@ -14,7 +13,7 @@ import type { NodeId } from "../mesh/reports.js";
 import type { View } from "../mesh/view.js";
 import { BackupFiles, type BackupFilesOptions } from "./backup-files.js";
 import { CopyStreams, type CopyStreamsOptions, ShardNotSaved } from "./copy-streams.js";
-import { fetchedPath, fetchOneByOne, fetchOneInstant } from "./fetching.js";
+import { fetchedPath, fetchOneInstant } from "./fetching.js";
 import type { Regrouping } from "./regrouping.js";
 import { placementGroupSource } from "./restoring.js";
 import { salvage } from "./salvaging.js";
@@ -79,18 +78,15 @@ export class Backups implements RouterPort {
     });
   }
 
-  /** Resolves with null if the snapshots are of one instant. */
-  async #fetch(shards: readonly number[], folder: string): Promise<BackupCaveats | null> {
-    const { view } = this.#streams;
-    // The version never goes down, so a scheduled backup with caveats is older than all without, and displaces none.
-    const isOfOneInstant = view.stage === "formed" && allKnow(view.plan, "backupInstant");
+  /** The snapshots are of one instant, so there are no caveats. */
+  async #fetch(shards: readonly number[], folder: string): Promise<null> {
     try {
-      await (isOfOneInstant ? fetchOneInstant : fetchOneByOne)(this.#streams, shards, folder);
+      await fetchOneInstant(this.#streams, shards, folder);
     } catch (error) {
       if (!(error instanceof ShardNotSaved)) throw error;
       throw new Unavailable(`${error.message}; ${WAY_OUT}`, { cause: error.cause });
     }
-    return isOfOneInstant ? null : { stale: [], missing: [] };
+    return null;
   }
 
   async #salvage(shards: readonly number[], folder: string): Promise<BackupCaveats> {

@@ -1,4 +1,4 @@
-// Brings the snapshots of shards with a majority to the node that makes a backup: all of one instant, or one by one.
+// Brings the snapshots of shards with a majority to the node that makes a backup.
 // Rule: a snapshot of one instant is asked for only when every shard has answered its first mark (H10).
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
@@ -49,15 +49,6 @@ export async function fetchCurrent(streams: CopyStreams, shard: number, folder: 
   } finally {
     stream.end();
   }
-}
-
-/** Each shard is from a moment of its own. Nodes of Synod 0.4.0 can do no more. */
-export async function fetchOneByOne(
-  streams: CopyStreams,
-  shards: readonly number[],
-  folder: string,
-): Promise<void> {
-  for (const shard of shards) await persist(streams, [shard], () => fetchCurrent(streams, shard, folder));
 }
 
 export function fetchOneInstant(

@@ -3,13 +3,13 @@ import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { checkReplica, startReplica } from "../../../library/create-replica.js";
 import { driver } from "../../../sqlite/machines-for-tests.js";
-import { objectMachine } from "../../machine/object-machine.js";
 import { Group } from "../../node/group.js";
+import { objectMachine } from "../../object-machine.js";
 import { cart, clusterOf } from "../../objects-for-tests.js";
 import { backupValues } from "./backup-values.js";
 
 const HOUR = 3_600_000;
-const ANY_CHANGE = { kind: "effectDone", id: "any" } as const;
+const ANY_CHANGE = { kind: "amend", amendment: { revision: 0, entries: new Map() } } as const;
 
 async function groupOf(t: TestContext): Promise<Group> {
   const { members, folder } = await clusterOf(t);

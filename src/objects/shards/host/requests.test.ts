@@ -26,6 +26,7 @@ for (const [what, change, ms, verdict] of [
       options: { electionMs: ELECTION_MS },
       isOpen: true,
       isReadable: true,
+      takesCommands: true,
       isQuorumFull: false,
       leadingBallot: 1,
     };
@@ -37,7 +38,7 @@ for (const [what, change, ms, verdict] of [
       { send: (_: number, reply: ReplyMessage) => verdicts.push(reply.verdict) } as never,
       1,
     );
-    const copy = { replica, group: { isInForce: () => true, log: { form: "outcomes" }, forwarder } };
+    const copy = { replica, group: { isInForce: () => true, replica, forwarder } };
     const ticket = { node: 1, incarnation: 1, number: 1, settled: 0 };
     const request = {
       kind: "call",

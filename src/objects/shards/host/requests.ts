@@ -1,10 +1,10 @@
 // Answers the requests of routers with the copies of a host.
+
 import { unreachable } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import {
   Closed,
-  CommandRefused,
   NoSpace,
   OutcomeUnknown,
   Overloaded,
@@ -19,6 +19,7 @@ import type { CallTask, ForgetType, RemoteTask } from "../../machine/tasks.js";
 import type { Inspection } from "../../node/backend.js";
 import type { Asker } from "../../node/calls/batch-maker.js";
 import { checkQuery } from "../../node/deploys/forwarded-queries.js";
+import { releasesUnknown } from "../../node/group.js";
 import type {
   HubPort,
   QueryRequest,
@@ -160,18 +161,11 @@ export class Requests {
 }
 
 function call(task: CallTask, { group }: Copy, asker: Asker): void {
-  const { id, command, once, ticket } = task;
+  const { id, command } = task;
   if (!group.isInForce(typeIn(id), command))
     throw new Unavailable(`the command ${command} is not in force there`);
-  const { form } = group.log;
-  if (form === "undecided")
-    throw new Unavailable("not all first copies of the shard have been connected yet");
-  if (form === "outcomes") {
-    group.forwarder.attempt(task, asker);
-    return;
-  }
-  const routed = { ticket, call: { id, command, once, argument: unpack(task.argument) } };
-  group.logged.proposeMigrating(id, { kind: "routed", routed }).then(asker.resolve, asker.reject);
+  if (!group.replica.takesCommands) throw releasesUnknown();
+  group.forwarder.attempt(task, asker);
 }
 
 async function replyWithError(
@@ -181,9 +175,7 @@ async function replyWithError(
 ): Promise<void> {
   const isFull = error instanceof NoSpace && copy !== null;
   const verdict = await (isFull ? verdictWhenFull(copy) : verdictOf(error, copy));
-  // A refusal by the program is an outcome. This one comes from the sessions, and no retry would change it.
-  const told = error instanceof CommandRefused ? new OutcomeUnknown(error.message) : error;
-  reply(verdict, verdict === "failed" ? refusalRecord(told) : messageOf(error));
+  reply(verdict, verdict === "failed" ? refusalRecord(error) : messageOf(error));
 }
 
 function questionIn({ id, query, argument }: QueryRequest | WatchRequest, { group }: Copy): Question {

@@ -1,4 +1,4 @@
-// Messages keep the positions that version 0.4.0 sends and expects.
+// Messages keep the positions that the previous release sends and expects.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeBundle, encodeBundle } from "./bundle-format.js";
@@ -62,11 +62,12 @@ test("a bundle keeps its header and its messages, and one that is cut short is r
     acknowledged: 7,
     messages: SAMPLES.map(([message]) => message),
   };
-  assert.deepEqual(decodeBundle(encodeBundle(bundle, false)), bundle);
-  const compact = decodeBundle(encodeBundle(bundle, true));
-  assert.deepEqual(new Set(compact.messages), new Set(bundle.messages));
-  for (const isCompact of [false, true])
-    assert.throws(() => decodeBundle(encodeBundle(bundle, isCompact).subarray(0, -1)), /malformed/);
+  const decoded = decodeBundle(encodeBundle(bundle));
+  assert.deepEqual(
+    { ...decoded, messages: new Set(decoded.messages) },
+    { ...bundle, messages: new Set(bundle.messages) },
+  );
+  assert.throws(() => decodeBundle(encodeBundle(bundle).subarray(0, -1)), /malformed/);
 });
 
 test("what a later release adds is ignored, or answered as unsupported", () => {

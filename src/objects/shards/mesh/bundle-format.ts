@@ -22,25 +22,21 @@ export interface Bundle {
   readonly messages: readonly Message[];
 }
 
-/** Synod 0.4.0 knows calls and replies only among the rare messages: it needs `isCompact` to be false. */
-export function encodeBundle(
-  { epoch, position, size, acknowledged, messages }: Bundle,
-  isCompact: boolean,
-): Uint8Array {
+export function encodeBundle({ epoch, position, size, acknowledged, messages }: Bundle): Uint8Array {
   const writer = ByteWriter.forShort();
   writer.varint(epoch);
   writer.varint(position);
   writer.varint(size);
   writer.varint(acknowledged);
-  const rare = messages.filter((message) => !isFrequent(message, isCompact));
+  const rare = messages.filter((message) => !isFrequent(message));
   writer.bytes(rare.length === 0 ? NOTHING : stateBytes(rare.map(messageFields)));
-  for (const message of messages) if (isFrequent(message, isCompact)) writeFrequent(writer, message);
+  for (const message of messages) if (isFrequent(message)) writeFrequent(writer, message);
   return writer.take();
 }
 
-function isFrequent(message: Message, isCompact: boolean): boolean {
-  if (message.kind === "request") return isCompact && message.request.kind === "call";
-  return message.kind === "frame" || (isCompact && message.kind === "reply");
+function isFrequent(message: Message): boolean {
+  if (message.kind === "request") return message.request.kind === "call";
+  return message.kind === "frame" || message.kind === "reply";
 }
 
 function writeFrequent(writer: ByteWriter, message: Message): void {

@@ -1,10 +1,12 @@
 // Messages as they travel between nodes and threads. This is a released format, in which fields have positions instead
 // of names; only this file and `bundle-format.ts` know these positions.
 import { unreachable } from "../../../base/assert.js";
-import { type TicketFields, ticketFields, ticketIn } from "../../machine/log-format.js";
+import type { Ticket } from "../../machine/call-sessions.js";
 import type { Packed } from "../../machine/outcomes.js";
 import type { Freshness, Message, Request, SnapshotPiece, Verdict, WatchRequest } from "./messages.js";
 import type { NodeReport } from "./reports.js";
+
+type TicketFields = readonly [node: number, incarnation: number, number: number, settled: number];
 
 type RequestFields =
   | readonly [
@@ -85,7 +87,7 @@ function requestFields(request: Request): RequestFields {
   switch (request.kind) {
     case "call": {
       const { id, command, argument, once, ticket, isRetry } = request;
-      const fields = ["call", id, command, argument, once, ticketFields(ticket)] as const;
+      const fields = ["call", id, command, argument, once, encodeTicket(ticket)] as const;
       return isRetry ? [...fields, true] : fields;
     }
     case "task":
@@ -109,7 +111,7 @@ function requestIn(fields: RequestFields): Request {
   switch (fields[0]) {
     case "call": {
       const [kind, id, command, argument, once, ticket, isRetry = false] = fields;
-      return { kind, ticket: ticketIn(ticket), id, command, once, argument, isRetry, caller: null };
+      return { kind, ticket: decodeTicket(ticket), id, command, once, argument, isRetry, caller: null };
     }
     case "task": {
       const [kind, task] = fields;
@@ -143,6 +145,14 @@ function requestIn(fields: RequestFields): Request {
     default:
       return { kind: "unsupported" };
   }
+}
+
+function encodeTicket({ node, incarnation, number, settled }: Ticket): TicketFields {
+  return [node, incarnation, number, settled];
+}
+
+function decodeTicket([node, incarnation, number, settled]: TicketFields): Ticket {
+  return { node, incarnation, number, settled };
 }
 
 export function pieceFields({ offset, total, bytes }: SnapshotPiece): PieceFields {

@@ -47,8 +47,6 @@ export class Multiplexer implements Tunnel {
   readonly #unsent = new Set<Channel>();
   readonly #windowBytes: number;
   #epochs = 0;
-  /** Set this once no node runs Synod 0.4.0. */
-  isCompact = false;
   /** Set by `open`, before there are channels. */
   #network!: Pick<Network, "send">;
 
@@ -131,10 +129,7 @@ export class Multiplexer implements Tunnel {
   #write(channel: Channel, messages: readonly Message[], size: number): void {
     const { node, epoch, sent, received } = channel;
     assert(size > 0 || messages.every(({ kind }) => kind === "frame"), "only frames may be lost unnoticed");
-    const bytes = encodeBundle(
-      { epoch, position: sent, size, acknowledged: received, messages },
-      this.isCompact,
-    );
+    const bytes = encodeBundle({ epoch, position: sent, size, acknowledged: received, messages });
     channel.sent += size;
     if (size > 0) channel.confirmed = received;
     this.#network.send([node], { kind: "bundle", isBulk: size === 0, bytes });

@@ -21,7 +21,7 @@ export interface Plan {
   readonly zones: Readonly<Record<NodeId, string>>;
   /** The nodes that give up their copies, and then leave. */
   readonly draining: readonly NodeId[];
-  /** The nodes that are not new any more (H12). Release 0.4.0 neither sets nor changes this. */
+  /** The nodes that are not new any more (H12). A plan of release 0.4.0 lacks it. */
   readonly arrived?: readonly NodeId[];
   /** The placement group's own, which the shards adopt. */
   readonly lease: LeaderLease | null;

@@ -1,12 +1,9 @@
 // How nodes come and go: the rules that the shards add to those for any member, and a drain.
-import { allKnow } from "../../../base/protocol-versions.js";
 import { executing } from "../../../library/api/version.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import { isBusy, Unavailable } from "../../../library/replica/calls/errors.js";
 import type { OwnerRules } from "../../../library/replica/members/goals.js";
 import { MemberError, MemberRemoved } from "../../../library/replica/members/member-error.js";
-import type { MemberStatus } from "../../../library/replica/members/member-status.js";
-import type { NewMember } from "../../../library/replica/members/requests.js";
 import { wasRemoved } from "../../../paxos/cluster/roster.js";
 import { isFormed } from "../mesh/plan.js";
 import type { NodeId } from "../mesh/reports.js";
@@ -37,32 +34,6 @@ export function nodeRules(overview: Overview): OwnerRules {
       return whyNeeded(plannedView(overview.view, plan, true), node, staying);
     },
   };
-}
-
-/** A leader of release 0.4.0 leaves the rules to the node that is asked, so during an upgrade this one applies them. */
-export async function addNode(overview: Overview, member: NewMember): Promise<MemberStatus> {
-  const { replica } = overview.placementGroup;
-  if (!allKnow(replica.roster, "nodeRules")) await catchUp(overview.placementGroup);
-  if (allKnow(replica.roster, "nodeRules")) return replica.addMember(member);
-  // If the argument is not an object, the replica reports that.
-  const replaces = member?.replaces;
-  if (replaces === undefined) {
-    const isFull = replica.members().filter(({ goal }) => goal === "voter").length >= PLACEMENT_VOTERS;
-    return replica.addMember(isFull ? { ...member, learner: true } : member);
-  }
-  const reason = nodeRules(overview).whyNeeded(replaces);
-  if (reason !== null) throw new MemberError("MEMBER_NEEDED", reason);
-  return replica.addMember(member);
-}
-
-/** A node that has just started may know neither the roster nor the plan. */
-async function catchUp({ replica, embedded }: PlacementGroup): Promise<void> {
-  // A read would wait without a limit for a node that finds no cluster to join.
-  const at = replica.clock.now() + replica.options.requestTimeoutMs;
-  await waitUntil(replica, () => replica.hasMachine, { at });
-  replica.checkOpen();
-  if (!replica.hasMachine) throw replica.notReady();
-  await embedded.read("plan");
 }
 
 /** Resolves when the node has left, however long its shards take to move. */
@@ -101,6 +72,8 @@ async function markAsDraining(overview: Overview, node: NodeId): Promise<void> {
         "MEMBER_NEEDED",
         `without node ${node}, too few nodes are running for ${copies} copies of each shard: start or add one, or lower the option copies`,
       );
+    // An upgrade may be waiting for this very node, and until then the plan cannot change (V8).
+    if (!replica.takesCommands && !running.includes(node)) return replica.removeMember(node);
     isMarked = await revisePlan(group, revision, { draining: [...draining, node] });
   }
 }

@@ -1,7 +1,7 @@
 // Takes a program's calls, reads and watches to the shards of their keys. It never asks the placement group.
 import { type CancelSignal, checkSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
-import { allKnow } from "../../../base/protocol-versions.js";
+import { PREVIOUS_VERSION, SINCE } from "../../../base/protocol-versions.js";
 import { waitUntil } from "../../../library/api/waiting.js";
 import type { WatchOptions } from "../../../library/api/watch.js";
 import { differingPaths } from "../../../library/machine/differing-paths.js";
@@ -159,13 +159,13 @@ export class Router implements RouterPort, Backend, Admission {
   }
 
   async knowsSafeDeploys({ signal }: ReadOptions = {}): Promise<boolean> {
-    const knows = (feature: "objects" | "safeDeploys"): boolean =>
-      this.view.stage === "formed" && allKnow(this.view.plan, feature);
+    const knows = (version: number): boolean =>
+      this.view.stage === "formed" && this.view.plan.version >= version;
     await this.#untilFormed(signal);
-    await waitUntil(this, () => knows("objects"), { at: this.clock.now() + this.#timeoutMs, signal });
+    await waitUntil(this, () => knows(PREVIOUS_VERSION), { at: this.clock.now() + this.#timeoutMs, signal });
     this.checkOpen();
-    if (!knows("objects")) throw releasesUnknown();
-    return knows("safeDeploys");
+    if (!knows(PREVIOUS_VERSION)) throw releasesUnknown();
+    return knows(SINCE.safeDeploys);
   }
 
   #routeTo(id: string): Route {

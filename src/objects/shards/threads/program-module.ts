@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import { shown } from "../../../library/node/option-values.js";
 import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
-import type { ObjectOptions } from "../../machine/object-machine.js";
+import type { ObjectOptions } from "../../object-machine.js";
 
 const ADVICE: Readonly<Record<string, string>> = {
   ERR_REQUIRE_ASYNC_MODULE: "neither it nor its imports may use top-level await",

@@ -133,13 +133,8 @@ export const notCaughtUp = (): GrpcError =>
     GrpcCode.unavailable,
     "etcdserver: this member shows nothing until it has caught up with a majority; ask another one, or stop it and use snapshot save --data-dir",
   );
-export const nestedTooDeeply = (levels: number): GrpcError =>
-  new GrpcError(
-    GrpcCode.invalidArgument,
-    `etcdserver: txn request is nested too deeply; use at most ${levels} levels until all members run Synod 0.3.0`,
-  );
 export const notAllUpgraded = (): GrpcError =>
-  new GrpcError(GrpcCode.failedPrecondition, "synod: this needs all members to run Synod 0.3.0 or later");
+  new GrpcError(GrpcCode.failedPrecondition, "synod: this needs all members to run Synod 0.5.0 or later");
 export const timedOut = (): GrpcError => new GrpcError(GrpcCode.unavailable, "etcdserver: request timed out");
 export const tooManyRequests = (): GrpcError =>
   new GrpcError(GrpcCode.resourceExhausted, "etcdserver: too many requests");

@@ -1,6 +1,6 @@
 // Requests on the client port that are not gRPC, over HTTP/1.1 or HTTP/2: health, /version and /metrics, as in etcd.
 import type { KvReplica } from "../calls/kv-replica.js";
-import { API_CLUSTER_VERSION, API_VERSION, clusterVersionOf, packageVersion } from "../calls/version.js";
+import { API_CLUSTER_VERSION, API_VERSION, packageVersion } from "../calls/version.js";
 import { JSON_TYPE, Probes, type Reply, TEXT_TYPE } from "./probes.js";
 import { type Target, targetOf } from "./target.js";
 
@@ -40,7 +40,7 @@ export class Routes {
   #handlerOf(at: Target): (() => Promise<Reply>) | null {
     switch (at.path) {
       case "/version":
-        return async () => version(this.#options.replica);
+        return async () => version();
       case "/metrics":
         return async () => {
           const { text, contentType } = await this.#options.metrics();
@@ -71,10 +71,10 @@ export function fieldsOf({ status, contentType, body, location }: Reply): Record
   };
 }
 
-function version({ roster }: KvReplica): Reply {
+function version(): Reply {
   const versions = {
     etcdserver: API_VERSION,
-    etcdcluster: clusterVersionOf(roster),
+    etcdcluster: API_CLUSTER_VERSION,
     storage: API_CLUSTER_VERSION,
     synod: packageVersion(),
   };

@@ -1,7 +1,6 @@
 // The Auth service. Changes are proposed with hashes in place of passwords. Reads are answered from the local state,
 // which has caught up because of their rules.
 
-import { allKnow } from "../../../base/protocol-versions.js";
 import type { RandomHex } from "../../../base/random.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
@@ -18,7 +17,7 @@ import { BCRYPT_HASH, ROOT } from "../../kv/state/accounts.js";
 import { Logins } from "../auth/logins.js";
 import { costOf, MAX_PASSWORD_BYTES, type PasswordHasher } from "../auth/passwords.js";
 import type { Tokens } from "../auth/tokens.js";
-import { authFailed, authNotEnabled, notAllUpgraded, permissionNotGiven, refused } from "../calls/errors.js";
+import { authFailed, authNotEnabled, permissionNotGiven, refused } from "../calls/errors.js";
 import type { KvReplica } from "../calls/kv-replica.js";
 import type { MethodPath } from "../calls/rules.js";
 import { type MessageCodec, type Method, type UnaryCall, unary } from "../calls/service.js";
@@ -170,8 +169,7 @@ export class AuthService {
     order: Parameters<typeof accountCommand>[0],
     call: UnaryCall,
   ): Promise<{ header: ResponseHeader }> {
-    const { replica, store } = this.#options;
-    if (!allKnow(replica.roster, "accounts")) throw notAllUpgraded();
+    const { store } = this.#options;
     return { header: await store.changeAccounts(accountCommand(order, call.caller), call) };
   }
 

@@ -2,11 +2,10 @@
 // members and counts what compactions have freed. Every step may be repeated or arrive late, and is then corrected.
 
 import type { Timers } from "../../../base/clock.js";
-import { allKnow } from "../../../base/protocol-versions.js";
 import { repeat, sleep } from "../../../base/wait.js";
 import { LIMIT_NAMES, type LimitsChange, type LimitValues } from "../../kv/state/cluster-limits.js";
 import { quotaAlarms } from "../calls/alarms.js";
-import { failureOf, notAllUpgraded, refused } from "../calls/errors.js";
+import { failureOf, refused } from "../calls/errors.js";
 import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import type { Asker, UnaryCall } from "../calls/service.js";
 
@@ -64,7 +63,6 @@ export class LimitsKeeper {
 
   /** Rejects like a call. */
   async change(change: LimitsChange, call?: Asker): Promise<void> {
-    if (!this.#isKnownToAll()) throw notAllUpgraded();
     const result = await this.#ports.replica.propose(
       { kind: "limits", change, caller: call?.caller },
       call && { signal: call.signal },
@@ -103,7 +101,7 @@ export class LimitsKeeper {
     const { replica, flags } = this.#ports;
     if (!this.#hasLimits()) return;
     const { id, role, leader, isServing } = replica.status();
-    if (!isServing || leader === 0 || !this.#isKnownToAll()) return;
+    if (!isServing || leader === 0 || !replica.takesCommands) return;
     if (!this.#areFlagsEntered()) await this.change({ kind: "flags", member: id, values: flags });
     this.#tell();
     if (role !== "leader") return;
@@ -147,10 +145,6 @@ export class LimitsKeeper {
     const { replica, flags } = this.#ports;
     const entered = limitsOf(replica).state.flags.get(replica.status().id) ?? {};
     return LIMIT_NAMES.every((name) => entered[name] === flags[name]);
-  }
-
-  #isKnownToAll(): boolean {
-    return allKnow(this.#ports.replica.roster, "limits");
   }
 
   async #attempt(work: () => Promise<void>): Promise<void> {

@@ -29,7 +29,7 @@ import type { Headers } from "../calls/header.js";
 import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import { type Call, type Method, serverStream, unary } from "../calls/service.js";
 import { type StoreDisk, storeSizeOf } from "../calls/store-status.js";
-import { API_CLUSTER_VERSION, API_VERSION, clusterVersionOf } from "../calls/version.js";
+import { API_CLUSTER_VERSION, API_VERSION } from "../calls/version.js";
 import { answerDowngrade } from "./downgrade.js";
 import { ENCODED, SnapshotResponses } from "./snapshot-responses.js";
 import type { StoreCalls } from "./store-calls.js";
@@ -115,7 +115,7 @@ export function maintenanceMethods(
     const { revision } = await store.read({ kind: "revision" }, call);
     return {
       header: headers.at(revision),
-      version: answerDowngrade(request, clusterVersionOf(replica.roster)),
+      version: answerDowngrade(request, API_CLUSTER_VERSION),
     };
   };
   const snapshot = (_: SnapshotRequest, { signal }: Call) => backupOf(replica, clusterId, signal);

@@ -1,7 +1,6 @@
 // Takes the steps of `synod migrate`, and tells how far they have got. etcd has no such service.
 
 import { concatBytes } from "../../../base/bytes.js";
-import { allKnow } from "../../../base/protocol-versions.js";
 import { MAX_COMMAND_BYTES } from "../../../library/replica/calls/command-limit.js";
 import {
   MigrationPiece,
@@ -9,8 +8,7 @@ import {
   MigrationProgressRequest,
   MigrationStep,
 } from "../../../transport/proto/gen/migration.js";
-import { ONLY_COMPACTS } from "../../kv/requests/migration.js";
-import { notAllUpgraded, refused, requestTooLarge, tooManyRequests } from "../calls/errors.js";
+import { refused, requestTooLarge, tooManyRequests } from "../calls/errors.js";
 import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import { decode } from "../calls/messages.js";
 import { exchange, type Method, unary } from "../calls/service.js";
@@ -46,12 +44,9 @@ export function migrationMethods(replica: KvReplica, store: StoreCalls, keeper: 
         }
         // What has arrived of a call that was cut off may look like a whole step.
         if (signal.aborted) return;
-        if (!allKnow(replica.roster, "migrations")) throw notAllUpgraded();
         const encoded = concatBytes(pieces);
         const step = decode(MigrationStep, encoded);
         const command = { kind: "migration", step, encoded, caller } as const;
-        if (step.after === ONLY_COMPACTS && !allKnow(replica.roster, "compactionSteps"))
-          throw refused("noSpace");
         store.checkMemory(command);
         const result = await replica.propose(command, { signal });
         if (result.kind === "refused") throw refused(result.refusal);

@@ -2,7 +2,6 @@
 
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
-import { allKnow } from "../../../base/protocol-versions.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import type {
   PutRequest,
@@ -14,15 +13,13 @@ import type {
 import { checkCommand, checkQuery, growsState } from "../../kv/requests/check.js";
 import type { StoreSizes } from "../../kv/sizes.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
-import { nestedTooDeeply, notForLearners, refused, requestTooLarge, shortOfMemory } from "../calls/errors.js";
+import { notForLearners, refused, requestTooLarge, shortOfMemory } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
 import type { MemberMemory } from "../calls/member-memory.js";
 import type { Asker, Call, UnaryCall } from "../calls/service.js";
 import { sessionWriteOf } from "./session-service.js";
 import type { WatchStarts } from "./watch-starts.js";
-
-const LEVELS_BEFORE = 49;
 
 /** Counts commands for the metrics. */
 export interface ProposalCounts {
@@ -191,16 +188,8 @@ export class StoreCalls {
     this.checkMemory(command);
   }
 
-  #readableByAll(command: ClientCommand): ClientCommand {
-    if (command.kind !== "txn" || allKnow(this.#replica.roster, "deepTransactions")) return command;
-    if (levelsOf(command.request) > LEVELS_BEFORE) throw nestedTooDeeply(LEVELS_BEFORE);
-    // It is encoded again, because the client's bytes may have a deeper field that a later one has replaced.
-    return { kind: "txn", request: command.request };
-  }
-
-  #proposalFor(asked: ClientCommand, call: Call): KvCommand {
-    this.#check(asked);
-    const command = this.#readableByAll(asked);
+  #proposalFor(command: ClientCommand, call: Call): KvCommand {
+    this.#check(command);
     if (call.request.length > this.#maxRequestBytes) throw requestTooLarge();
     const write = sessionWriteOf(call);
     if (write === null) return askedBy(call, command);
@@ -252,11 +241,6 @@ function answerTo<Kind extends KvQuery["kind"]>(kind: Kind, answer: KvAnswer): A
   if (answer.kind === "refused") throw refused(answer.refusal);
   if (answer.kind !== kind) throw mismatch(kind, answer.kind);
   return answer as AnswerTo<Kind>;
-}
-
-function levelsOf({ success, failure }: TxnRequest): number {
-  const levels = [...success, ...failure].map(({ requestTxn }) => (requestTxn ? levelsOf(requestTxn) : 0));
-  return 1 + levels.reduce((a, b) => Math.max(a, b), 0);
 }
 
 /** Commands that were rejected, before or after they were proposed, do not count as failed. */

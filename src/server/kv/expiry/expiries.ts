@@ -32,10 +32,10 @@ export class Expiries {
     return this.#grants.has(grant);
   }
 
-  async end(leases: readonly GrantedLease[], inOneRevision: boolean): Promise<void> {
+  async end(leases: readonly GrantedLease[]): Promise<void> {
     const { isLeading, exists, propose } = this.#ports;
     for (const { grant } of leases) this.#grants.add(grant);
-    const command = { kind: "leaseExpiry", ballot: this.ballot, leases, inOneRevision } as const;
+    const command = { kind: "leaseExpiry", ballot: this.ballot, leases } as const;
     let isDone = false;
     // Each names the very lease that has expired, so repeating it does no harm.
     while (!isDone && isLeading()) isDone = (await propose(command)) && !leases.some(exists);

@@ -3,7 +3,6 @@
 // then starts with its full TTL (F18), or with what its checkpoint says; a lease is renewed only after a quorum has
 // confirmed who leads.
 import type { Timers } from "../../../base/clock.js";
-import { allKnow } from "../../../base/protocol-versions.js";
 import { sleep } from "../../../base/wait.js";
 import type { StoreSizes } from "../sizes.js";
 import { MEMBER } from "../state/accounts.js";
@@ -35,8 +34,6 @@ export class NotLeading extends Error {
 export interface LeaseReplica {
   /** The ballot with which it leads; 0: it does not. */
   readonly leadingBallot: number;
-  /** Has the protocol version that all members know. */
-  readonly roster: { readonly version: number } | null;
   propose(command: KvCommand): Promise<KvResult>;
   /** Linearizable. */
   read(query: KvQuery): Promise<KvAnswer>;
@@ -182,10 +179,6 @@ class Term {
     return !this.#isStopped && replica.leadingBallot === this.#ballot && state.leases === this.#leases;
   }
 
-  get #hasNewCommands(): boolean {
-    return allKnow(this.#options.replica.roster, "leaseCheckpoints");
-  }
-
   #check(): void {
     if (!this.isCurrent) throw new NotLeading("this member leads no longer");
   }
@@ -274,7 +267,6 @@ class Term {
 
   /** Small differences are left alone, because the next renewal of a lease with a checkpoint takes a command, too. */
   async #checkpoint(leastMs: number): Promise<void> {
-    if (!this.#hasNewCommands) return;
     let written: Promise<void> | undefined;
     await this.#forEachLease((lease) => {
       const ttlMs = 1000 * lease.ttl;
@@ -308,7 +300,7 @@ class Term {
       );
       if (leases.length === 0) break;
       pacedUntil += cost / PACE;
-      void this.#expired.end(leases, !this.#hasNewCommands);
+      void this.#expired.end(leases);
       do await sleep(clock, Math.max(PAUSE_MS, pacedUntil - clock.now()));
       while (this.isCurrent && this.#expired.size >= MOST_IN_FLIGHT);
     }

@@ -16,7 +16,6 @@ class World {
   readonly members: Member[] = [];
   leader: Member | null = null;
   ballot = 0;
-  version = 5;
   /** Commands wait in here while it is not null. */
   held: ((error: Error | null) => void)[] | null = null;
   commands: KvCommand[] = [];
@@ -89,10 +88,6 @@ class Member {
 
   get leadingBallot(): number {
     return this.world.leader === this ? this.world.ballot : 0;
-  }
-
-  get roster() {
-    return { version: this.world.version };
   }
 
   propose(command: KvCommand) {
@@ -255,21 +250,15 @@ describe("leases in time", () => {
     assert.deepEqual(sizes, [150, 150, 150, 150, 150, 150, 100]);
   });
 
-  test("leases end in revisions of their own once all members know how", async () => {
-    for (const [version, revisions] of [
-      [4, 1],
-      [5, 3],
-    ] as const) {
-      const world = await World.of(1);
-      world.version = version;
-      for (const lease of [1n, 2n, 3n]) {
-        await world.grant(lease, 10);
-        world.state.apply(put(`key-${lease}`, "1", { lease }));
-      }
-      const before = world.state.revision;
-      await world.clock.pass(11_000);
-      assert.equal(world.state.revision - before, revisions);
+  test("leases end in revisions of their own", async () => {
+    const world = await World.of(1);
+    for (const lease of [1n, 2n, 3n]) {
+      await world.grant(lease, 10);
+      world.state.apply(put(`key-${lease}`, "1", { lease }));
     }
+    const before = world.state.revision;
+    await world.clock.pass(11_000);
+    assert.equal(world.state.revision - before, 3);
   });
 
   test("a lease can be renewed until it is its turn to end", async () => {
@@ -312,14 +301,12 @@ describe("checkpoints", () => {
     assert.ok(!world.has(1n));
   });
 
-  test("are not written for a lease that is renewed often, nor before all members know them", async () => {
+  test("are not written for a lease that is renewed often", async () => {
     const world = await withLease();
     for (let i = 0; i < 5; i += 1) {
       await world.clock.pass(9_000);
       await world.members[0]!.times.renew(1n);
     }
-    world.version = 4;
-    await world.clock.pass(50_000);
     assert.deepEqual(written(world), []);
   });
 

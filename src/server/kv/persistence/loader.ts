@@ -2,6 +2,7 @@
 // snapshot. Rule: missing records are detected. Reading a damaged store may skip intact records, so every change must
 // continue the previous one of its key, and the final keys must match the number and checksum in the head.
 
+import { doubtfulPuts, repairKey } from "../legacy/revived-keys.js";
 import { loadJournal } from "../records/journal.js";
 import {
   type RecordStore,
@@ -26,7 +27,6 @@ import { outlinesOf } from "../state/record.js";
 import { readSessionChange } from "../state/session-codec.js";
 import { decodeHead, FRESH_HEAD, type Head } from "./head.js";
 import { IndexDecoder } from "./index-decoder.js";
-import { doubtfulPuts, repairKey } from "./revived-keys.js";
 import { BadSnapshot, framesOf } from "./snapshot.js";
 import { StoredStateReader } from "./stored-state-reader.js";
 

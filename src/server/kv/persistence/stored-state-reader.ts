@@ -1,6 +1,7 @@
 // Reads the frames of a snapshot that has an index and the store's entries. The sender has checked each record, and
 // the frames have checksums, so this only makes sure that all of them are there, and in order.
 import { concatBytes } from "../../../base/bytes.js";
+import { doubtfulPuts, repairKey } from "../legacy/revived-keys.js";
 import { Pack } from "../records/pack.js";
 import {
   byRevision,
@@ -17,7 +18,6 @@ import type { KeyIndex } from "../state/key-index.js";
 import type { KeyMap } from "../state/key-map.js";
 import type { KeyCount } from "./head.js";
 import { IndexDecoder } from "./index-decoder.js";
-import { doubtfulPuts, repairKey } from "./revived-keys.js";
 import { BadSnapshot, type SnapshotFrame, type SnapshotHeader } from "./snapshot.js";
 
 type StoredFrame = Extract<SnapshotFrame, { kind: "index" | "indexEnd" | "entries" }>;

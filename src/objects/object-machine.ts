@@ -1,25 +1,24 @@
-// The state machine of all objects of one replica. Its commands are the operations of `operations.ts`, and not those of
-// the program.
+// Assembles the state machine of all objects of one replica. Its commands are the operations of
+// `machine/operations.ts`, and not those of the program.
 
-import { assert } from "../../base/assert.js";
-import { crc32 } from "../../base/crc32.js";
-import { mixNumber } from "../../base/digest.js";
-import { encodeUtf8 } from "../../base/utf8.js";
-import type { DurableState, StateMachine } from "../../library/machine/machine.js";
-import { namedCommands } from "../../library/machine/named-commands.js";
-import type { CallOf, CommandContext } from "../../library/machine/named-functions.js";
-import { shown } from "../../library/node/option-values.js";
-import { builtInDriver, checkDriver, type SqliteDriver } from "../../sqlite/shared/native/driver.js";
-import { typeIn } from "./ids.js";
-import { inspectObject, pendingEffects, workPage } from "./inspection.js";
-import type { ObjectTypes } from "./json-object.js";
-import { type LogArguments, type LogCommand, type LogName, OPERATION_IN, operationIn } from "./log-format.js";
-import { type Types, typesOf } from "./object-type.js";
-import { Objects } from "./objects.js";
-import { isMark } from "./operations.js";
-import { answer, migrationOf, type Page } from "./reading.js";
-import type { Place } from "./run/run.js";
-import { SavedObjects, type Share } from "./saved-objects.js";
+import { assert } from "../base/assert.js";
+import { crc32 } from "../base/crc32.js";
+import { mixNumber } from "../base/digest.js";
+import { encodeUtf8 } from "../base/utf8.js";
+import type { DurableState, StateMachine } from "../library/machine/machine.js";
+import { namedCommands } from "../library/machine/named-commands.js";
+import type { CallOf, CommandContext } from "../library/machine/named-functions.js";
+import { shown } from "../library/node/option-values.js";
+import { builtInDriver, checkDriver, type SqliteDriver } from "../sqlite/shared/native/driver.js";
+import { LEGACY_COMMANDS, runsProgram } from "./legacy/logged-calls.js";
+import { inspectObject, pendingEffects, workPage } from "./machine/inspection.js";
+import type { ObjectTypes } from "./machine/json-object.js";
+import { DECODERS, type LogArguments, type LogName } from "./machine/log-format.js";
+import { type Types, typesOf } from "./machine/object-type.js";
+import { Objects } from "./machine/objects.js";
+import { answer, type Page, tryMigration } from "./machine/reading.js";
+import type { Place } from "./machine/run/run.js";
+import { SavedObjects, type Share } from "./machine/saved-objects.js";
 
 export interface ObjectOptions<Types extends ObjectTypes> {
   /** The types of objects, by name. The names are stored. */
@@ -30,22 +29,20 @@ export interface ObjectOptions<Types extends ObjectTypes> {
   readonly driver?: SqliteDriver | undefined;
 }
 
-function executing<Name extends LogName>(name: Name) {
-  const read = OPERATION_IN[name];
-  return (objects: Objects, argument: LogArguments[Name], context: CommandContext): unknown =>
-    objects.execute(read(argument), context);
+type Executing<Name extends LogName> = (
+  objects: Objects,
+  argument: LogArguments[Name],
+  context: CommandContext,
+) => unknown;
+
+function executing<Name extends LogName>(name: Name): Executing<Name> {
+  const decode = DECODERS[name];
+  return (objects, argument, context) => objects.execute(decode(argument), context);
 }
 
 const COMMANDS = {
   outcomes: executing("outcomes"),
-  call: executing("call"),
-  routed: executing("routed"),
-  batch: executing("batch"),
-  alarm: executing("alarm"),
-  postpone: executing("postpone"),
-  migrate: executing("migrate"),
-  effectDone: executing("effectDone"),
-  effectFailed: executing("effectFailed"),
+  ...LEGACY_COMMANDS,
   define: executing("define"),
   adopt: executing("adopt"),
   amend: executing("amend"),
@@ -53,7 +50,7 @@ const COMMANDS = {
 
 const QUERIES = {
   answer,
-  migration: migrationOf,
+  tryMigration,
   ids: ({ store }: Objects, { prefix, after, limit }: Page): string[] =>
     store.database.objects.ids(prefix, after, limit),
   inspectObject,
@@ -61,6 +58,7 @@ const QUERIES = {
   pendingEffects,
 };
 
+export type LogCommand = CallOf<typeof COMMANDS>;
 export type LogQuery = CallOf<typeof QUERIES>;
 
 export interface ObjectMachine extends StateMachine<LogCommand, unknown, LogQuery, unknown> {
@@ -95,7 +93,8 @@ function machineWith(types: Types, options: MachineOptions, caller: string): Obj
   const direct = (run: (view: Objects) => unknown): unknown => run(objects);
   // The catalog takes the place of the first state and of the machine's migrations.
   const { machine, progress, resume } = namedCommands(
-    { commands: COMMANDS, queries: QUERIES, grows: (command) => grows(objects, command) },
+    // A batch never counts as growing, because the leader has asked that of each task in it.
+    { commands: COMMANDS, queries: QUERIES, grows: runsProgram },
     {
       first: new Uint8Array(0),
       isFirst: () => false,
@@ -128,16 +127,4 @@ function digestOf(
   if (lastBatch !== null) numbers.push(crc32(encodeUtf8(lastBatch.id)));
   if (catalog.amendments !== undefined) numbers.push(catalog.amendments);
   return numbers.reduce(mixNumber, sessions.mixInto(crc32(progress)));
-}
-
-/** Alarms wait for space, but an effect that has run should not run again because of a full disk. */
-function grows({ types }: Objects, command: LogCommand): boolean {
-  // The leader has asked this of each task in it.
-  if ("outcomes" in command) return false;
-  const operation = operationIn(command);
-  if (isMark(operation)) return false;
-  if (operation.kind === "alarm" || operation.kind === "batch") return true;
-  if (operation.kind !== "call" && operation.kind !== "routed") return false;
-  const { id, command: name, argument } = operation.kind === "call" ? operation.call : operation.routed.call;
-  return types.get(typeIn(id))?.grows?.({ [name]: argument }) ?? true;
 }

@@ -1,14 +1,14 @@
-// Runs a command exactly as Synod 0.2.0 did, for its logs and as long as members may run it. Unlike `Recording`, it
+// Runs a command exactly as Synod 0.2.0 did, so that its logs give the same state. Unlike `Recording`, it
 // puts the program's own objects into the state, and refuses buffers and frozen objects.
 import { empty } from "../../../base/empty.js";
 import { copyOfThrown } from "../copy.js";
 import { describeKind, isPlain, isPlainArray } from "../plain.js";
+import { ArrayHandler } from "../recording/arrays.js";
+import { Changes } from "../recording/changes.js";
+import { type Collection, type Methods, mapMethods, setMethods, sizeOf } from "../recording/collections.js";
+import { isObject, type Journal, RAW, rawOf } from "../recording/journal.js";
+import { FIXED, ObjectHandler, REFUSALS } from "../recording/objects.js";
 import { makeSlot, type Slot } from "../slot.js";
-import { ArrayHandler } from "./arrays.js";
-import { Changes } from "./changes.js";
-import { type Collection, type Methods, mapMethods, setMethods, sizeOf } from "./collections.js";
-import { isObject, type Journal, RAW, rawOf } from "./journal.js";
-import { FIXED, ObjectHandler, REFUSALS } from "./objects.js";
 
 type Fields = Record<string | number, unknown>;
 

@@ -1,17 +1,18 @@
 // The machine alone, on disks that are full or damaged. The commands are spelled out in the released format of the log.
+
 import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { scratchFolder } from "../../../test/support/scratch-folder.js";
-import { stateBytes } from "../../library/machine/json-state.js";
-import { driver, execute, faulty, NOW, plainDatabase } from "../../sqlite/machines-for-tests.js";
-import { cart } from "../objects-for-tests.js";
-import { Draft } from "./draft.js";
-import type { LogCommand } from "./log-format.js";
-import { type ObjectMachine, objectMachine } from "./object-machine.js";
-import { accept } from "./run/messages.js";
-import { NotRun, type Run } from "./run/run.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
+import { stateBytes } from "../library/machine/json-state.js";
+import { driver, execute, faulty, NOW, plainDatabase } from "../sqlite/machines-for-tests.js";
+import { Draft } from "./machine/draft.js";
+import { encodeOperation, MARK } from "./machine/log-format.js";
+import { accept } from "./machine/run/messages.js";
+import { NotRun, type Run } from "./machine/run/run.js";
+import { type LogCommand, type ObjectMachine, objectMachine } from "./object-machine.js";
+import { cart } from "./objects-for-tests.js";
 
 const META = Uint8Array.of(7);
 const add = (key: string, item: string, once = ""): LogCommand => ({
@@ -198,5 +199,17 @@ test("objects migration late: of two nodes' logged migrations of an object, the 
   execute(machine, add("ada", "milk"));
   execute(machine, migration);
   assert.deepEqual(itemsOf(machine, "ada"), ["tea", "milk"]);
+  await machine.durable.close();
+});
+
+test("objects logged late: a logged call has no effect after the first batch, and a mark is not refused", async () => {
+  const machine = await opened(scratchFolder());
+  execute(machine, add("ada", "tea"));
+  const empty = { isReservation: false, effectCount: 0, writes: [], endings: [], slow: null };
+  const batch = { ...empty, id: "first", after: null, generation: machine.objects.catalogRevision };
+  assert.equal(execute(machine, encodeOperation({ kind: "batch", batch })), true);
+  assert.throws(() => execute(machine, add("ada", "jam")), /no longer logged/);
+  execute(machine, MARK);
+  assert.deepEqual(itemsOf(machine, "ada"), ["tea"]);
   await machine.durable.close();
 });
