@@ -8,7 +8,7 @@ import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { stateBytes } from "../library/machine/json-state.js";
 import { driver, execute, faulty, NOW, plainDatabase } from "../sqlite/machines-for-tests.js";
 import { Draft } from "./machine/draft.js";
-import { encodeOperation, MARK } from "./machine/log-format.js";
+import { encodeOperation, MARK } from "./machine/formats/log.js";
 import { accept } from "./machine/run/messages.js";
 import { NotRun, type Run } from "./machine/run/run.js";
 import { type LogCommand, type ObjectMachine, objectMachine } from "./object-machine.js";

@@ -11,9 +11,9 @@ import type { CallOf, CommandContext } from "../library/machine/named-functions.
 import { shown } from "../library/node/option-values.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../sqlite/shared/native/driver.js";
 import { LEGACY_COMMANDS, runsProgram } from "./legacy/logged-calls.js";
+import { DECODERS, type LogArguments, type LogName } from "./machine/formats/log.js";
 import { inspectObject, pendingEffects, workPage } from "./machine/inspection.js";
 import type { ObjectTypes } from "./machine/json-object.js";
-import { DECODERS, type LogArguments, type LogName } from "./machine/log-format.js";
 import { type Types, typesOf } from "./machine/object-type.js";
 import { Objects } from "./machine/objects.js";
 import { answer, type Page, tryMigration } from "./machine/reading.js";

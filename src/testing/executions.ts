@@ -3,7 +3,7 @@ import { PROTOCOL_VERSION } from "../base/protocol-versions.js";
 import type { Elsewhere } from "../library/machine/another-time.js";
 import { MachineMismatch } from "../library/machine/machine.js";
 import { resultText } from "../library/machine/result-text.js";
-import { decodeOperation } from "../objects/machine/log-format.js";
+import { decodeOperation } from "../objects/machine/formats/log.js";
 import { literalOf } from "./literal.js";
 import { objectsIn } from "./object-program.js";
 import type { SomeMachine } from "./some-machine.js";

@@ -1,17 +1,17 @@
 // What the leaders of a cluster of objects have run, in the program's terms. The log has only the changes, in batches.
 // Rule: a run counts only if its batch is applied.
 import { copyOf } from "../library/machine/copy.js";
+import { decodeOperation } from "../objects/machine/formats/log.js";
+import { decodeValue, type EncodedValue } from "../objects/machine/formats/value.js";
 import { describeId } from "../objects/machine/ids.js";
 import type { Refusal } from "../objects/machine/json-object.js";
-import { decodeOperation } from "../objects/machine/log-format.js";
 import type { ObjectFailed } from "../objects/machine/object-failed.js";
 import type { Objects } from "../objects/machine/objects.js";
-import { type Packed, unpack } from "../objects/machine/outcomes.js";
 import { stateOf } from "../objects/machine/reading.js";
 import { argumentOf, type TaskRun } from "../objects/machine/run/tasks.js";
 import type { CallTask, Task } from "../objects/machine/tasks.js";
 import { contentOf, type Message, messagesIn } from "../objects/store/message-records.js";
-import { effectIn } from "../objects/store/records.js";
+import { decodeEffect } from "../objects/store/records.js";
 import type { Rows } from "../objects/store/store.js";
 import { commandOf, type Execution, textOf } from "./executions.js";
 import { literalOf } from "./literal.js";
@@ -147,11 +147,11 @@ function lookAtCall({ endings }: TaskRun, task: CallTask): Describe {
   const before = endings.length;
   const { id, command: name } = task;
   const text = describeCall(id, name, argumentOf(task));
-  return (packed) => {
+  return (encoded) => {
     // An earlier attempt of the same call has run.
     if (endings.length === before) return null;
     try {
-      const outcome = textOf(unpack(packed as Packed));
+      const outcome = textOf(decodeValue(encoded as EncodedValue));
       return { text, outcome, command: { kind: "call", id, name, ending: "done" } };
     } catch (error) {
       return runOf(text, { kind: "call", id, name, ending: "refused", error });
@@ -210,7 +210,7 @@ function describeMessage({ from, to, command, argument }: Message): string {
 
 function describeEffect(rows: Rows, id: string): string | null {
   const row = rows.row("effects", id);
-  const effect = row && effectIn(row.record);
+  const effect = row && decodeEffect(row.record);
   return effect && describeCall(effect.object, effect.name, effect.argument);
 }
 

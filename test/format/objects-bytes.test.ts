@@ -4,17 +4,28 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ByteWriter } from "../../src/base/bytes.js";
 import type { Batch } from "../../src/objects/machine/batch.js";
-import { batchBytes, batchIn } from "../../src/objects/machine/batch-format.js";
-import { pack, refusalIn, refusalRecord, unpack } from "../../src/objects/machine/outcomes.js";
+import { decodeBatch, encodeBatch } from "../../src/objects/machine/formats/batch.js";
 import {
-  answerBytes,
-  answersIn,
-  questionBytes,
-  questionIn,
+  decodeAnswers,
+  decodeQuestion,
+  encodeAnswers,
+  encodeQuestion,
   type TaskQuestion,
-} from "../../src/objects/node/calls/question-format.js";
+} from "../../src/objects/machine/formats/forwarding.js";
+import {
+  decodeRefusal,
+  decodeValue,
+  encodeRefusal,
+  encodeValue,
+} from "../../src/objects/machine/formats/value.js";
 import { deltaOf, withDelta } from "../../src/objects/store/delta.js";
-import { directoryBytes, entriesIn, hashOf, rowIn, writeRow } from "../../src/objects/store/pack-format.js";
+import {
+  decodeDirectory,
+  decodeRow,
+  encodeDirectory,
+  hashOf,
+  writeRow,
+} from "../../src/objects/store/encodeValue-format.js";
 import { type Row, rowOf } from "../../src/objects/store/table.js";
 
 const BYTES = {
@@ -77,7 +88,7 @@ test("the bytes of a batch", () => {
     ],
     slow: { name: "cart add", until: now },
   };
-  check("batch", batch, batchBytes, batchIn);
+  check("batch", batch, encodeBatch, decodeBatch);
 });
 
 test("the bytes of a delta", () => {
@@ -103,16 +114,16 @@ test("the bytes of calls, and of their answers", () => {
     ],
   };
   const values = [undefined, null, false, true, 300, -1.5, "ü", bytes];
-  check("question", question, questionBytes, questionIn);
+  check("question", question, encodeQuestion, decodeQuestion);
   check(
     "answers",
     values.map((value) => ({ hasFailed: value === bytes, value })),
-    answerBytes,
-    answersIn,
+    encodeAnswers,
+    decodeAnswers,
   );
-  check("result", { items: ["tea"] }, (value) => pack(value, "") as Uint8Array, unpack);
+  check("result", { items: ["tea"] }, (value) => encodeValue(value, "") as Uint8Array, decodeValue);
   const fields = { name: "Empty", code: "EMPTY", message: "no" };
-  check("refusal", Object.assign(new Error(), fields), refusalRecord, refusalIn);
+  check("refusal", Object.assign(new Error(), fields), encodeRefusal, decodeRefusal);
 });
 
 test("the bytes of a pack's row, and of its directory", () => {
@@ -125,11 +136,11 @@ test("the bytes of a pack's row, and of its directory", () => {
     { hash: hashOf("cart/ü", 17), place: 524_300, length: 20, replaced: null },
     { hash: hashOf("cart/b", 17), place: 528_384, length: 0, replaced: 262_144 },
   ];
-  check("row", rowOf("cart/ü", now, bytes), rowBytes, rowIn);
+  check("row", rowOf("cart/ü", now, bytes), rowBytes, decodeRow);
   check(
     "directory",
     entries,
-    (all) => directoryBytes(2, all),
-    (directory) => entriesIn(2, directory),
+    (all) => encodeDirectory(2, all),
+    (directory) => decodeDirectory(2, directory),
   );
 });

@@ -4,8 +4,8 @@ import type { Mutant } from "./mutant.js";
 const OBJECTS = "src/objects/machine/objects.ts";
 const LEGACY = "src/objects/legacy/logged-calls.ts";
 const RUN = "src/objects/machine/run";
-const RUNNER = "src/objects/node/calls/runner.ts";
-const OWN_CALLS = "src/objects/node/calls/own-calls.ts";
+const RUNNER = "src/objects/node/leader/runner.ts";
+const OWN_CALLS = "src/objects/node/calls/to-leader.ts";
 
 const BUGS: readonly Mutant[] = [
   {
@@ -47,7 +47,7 @@ const BUGS: readonly Mutant[] = [
     name: "objects once refusal",
     what: "a call that was refused runs again",
     file: `${RUN}/calls.ts`,
-    find: "keepResult(run, id, once, resultId, refusalRecord(error));",
+    find: "keepResult(run, id, once, resultId, encodeRefusal(error));",
     replace: ";",
   },
   {
@@ -164,7 +164,7 @@ const BUGS: readonly Mutant[] = [
     find: 'task.kind === "call" && task.isRetry',
     replace: "false",
     also: [
-      { file: "src/objects/node/calls/batch-maker.ts", find: "replica.hasSilentVoter", replace: "false" },
+      { file: "src/objects/node/leader/batch-maker.ts", find: "replica.hasSilentVoter", replace: "false" },
     ],
   },
   {

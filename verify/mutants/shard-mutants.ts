@@ -2,7 +2,7 @@
 import type { Mutant } from "./mutant.js";
 
 const SESSIONS = "src/objects/machine/call-sessions.ts";
-const ROUTE = "src/objects/shards/routing/route.ts";
+const ROUTE = "src/objects/shards/routing/to-shard.ts";
 const STEP = "src/objects/shards/placement/next-step.ts";
 const PLACEMENT = "src/objects/shards/placement/layout.ts";
 const READINESS = "src/objects/shards/readiness.ts";
@@ -36,7 +36,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards refusal early",
     what: "a caller hears of a refusal before its batch is applied",
-    file: "src/objects/node/calls/batch-maker.ts",
+    file: "src/objects/node/leader/batch-maker.ts",
     find: "this.done.push({ job, result: objects.perform(run, job.task) });",
     replace:
       "const result = objects.perform(run, job.task); this.done.push({ job, result }); if (result instanceof Uint8Array) job.asker.resolve(result);",

@@ -203,7 +203,7 @@ export class NodeMachine extends Machine {
         thread.run(invocation);
       },
       onWrongShape: (text) => world.site.log.violate(`expectedShape: ${text}`),
-      onEffect: this.#effectIn(process),
+      onEffect: this.#decodeEffect(process),
     });
   }
 
@@ -243,7 +243,7 @@ export class NodeMachine extends Machine {
     return error instanceof MemberRemoved ? this.isLeaving : this.joins && error instanceof Unavailable;
   }
 
-  #effectIn({ life }: Process): Observer["onEffect"] {
+  #decodeEffect({ life }: Process): Observer["onEffect"] {
     const { model, site } = this.#world;
     return async (name, context) => {
       try {

@@ -11,7 +11,7 @@ import { InvalidArgument, OutcomeUnknown, Refused, TimedOut, Unavailable } from 
 import type { Connections } from "../connection/connections.js";
 import type { ClientClock } from "../connection/host.js";
 import type { Link } from "../connection/link.js";
-import { sleep } from "../connection/waiting.js";
+import { sleepOrReject } from "../connection/waiting.js";
 import { Histories } from "./history.js";
 import { type Credentials, type Login, MAX_LOGINS } from "./login.js";
 import { FIRST_ATTEMPT_MS, listenForSilence, probe } from "./probe.js";
@@ -174,7 +174,7 @@ export class Calls {
         if (loginsLeft > 0 && isLoggedOut(error.message) && this.#options.login?.forget(metadata.token)) {
           if (this.clock.now() + pauseMs >= deadline) throw notLoggedIn(timeoutMs);
           loginsLeft -= 1;
-          await sleep(this.clock, pauseMs, signal);
+          await sleepOrReject(this.clock, pauseMs, signal);
           continue;
         }
         const refusal = refusalIn(error);
@@ -190,7 +190,7 @@ export class Calls {
       }
       attemptMs *= 2;
       if (attempt % this.#connections.size !== 0) continue;
-      await sleep(this.clock, pauseMs, signal);
+      await sleepOrReject(this.clock, pauseMs, signal);
       pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS);
     }
   }

@@ -6,7 +6,7 @@ import { inTime } from "../../base/wait.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { SessionOpenResponse } from "../../transport/proto/gen/session.js";
 import { Compacted, OutcomeUnknown, Refused, TimedOut, Unavailable } from "../api/errors.js";
-import { sleep } from "../connection/waiting.js";
+import { sleepOrReject } from "../connection/waiting.js";
 import { isPassingRefusal, SessionClosed } from "./server-errors.js";
 
 const REOPEN_MS = 200;
@@ -68,7 +68,7 @@ export class WriteSessions {
         return undefined;
       });
       if (session === undefined) {
-        await sleep(this.#clock, REOPEN_MS, end.signal);
+        await sleepOrReject(this.#clock, REOPEN_MS, end.signal);
         await connect();
         continue;
       }

@@ -7,7 +7,7 @@ import { Closed, Unavailable } from "../api/errors.js";
 import type { Endpoint } from "./endpoint.js";
 import type { ClientClock } from "./host.js";
 import { Link, type LinkOptions } from "./link.js";
-import { sleep } from "./waiting.js";
+import { sleepOrReject } from "./waiting.js";
 
 export interface ConnectionsOptions extends LinkOptions {
   readonly endpoints: readonly Endpoint[];
@@ -94,7 +94,7 @@ export class Connections {
       if (isDone) continue;
       const isHopeless = round >= REFUSALS && this.#links.every(({ refusal }) => refusal?.isLasting);
       if (isHopeless || this.clock.now() + pauseMs >= deadline) throw new Unavailable(this.#reason());
-      await sleep(this.clock, pauseMs, signal);
+      await sleepOrReject(this.clock, pauseMs, signal);
     }
   }
 

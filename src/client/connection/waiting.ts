@@ -4,6 +4,6 @@ import type { CancelSignal } from "../../base/cancel.js";
 import type { Timers } from "../../base/clock.js";
 import { inTime } from "../../base/wait.js";
 
-export async function sleep(clock: Timers, ms: number, signal?: CancelSignal): Promise<void> {
+export async function sleepOrReject(clock: Timers, ms: number, signal?: CancelSignal): Promise<void> {
   await inTime(clock, ms, new Promise(() => {}), signal);
 }

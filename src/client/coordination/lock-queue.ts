@@ -17,7 +17,7 @@ import type { LossSignal } from "../api/lease.js";
 import type { LockOptions } from "../api/lock.js";
 import type { Txn } from "../api/txn.js";
 import type { History } from "../calls/history.js";
-import { sleep } from "../connection/waiting.js";
+import { sleepOrReject } from "../connection/waiting.js";
 import { bytesOf, spanOf } from "../store/key-spans.js";
 import type { RemoteStore } from "../store/remote-store.js";
 import {
@@ -195,7 +195,7 @@ export class QueueEntry {
   async #untilDeleted(seenAt: number): Promise<void> {
     const { signal } = this.#over;
     const { clock } = this.#store.parts.calls;
-    await sleep(clock, UNWATCHED_MS, signal);
+    await sleepOrReject(clock, UNWATCHED_MS, signal);
     for (let revision: number | null = seenAt; ; revision = null) {
       try {
         if (revision === null) {
@@ -207,7 +207,7 @@ export class QueueEntry {
         for await (const _ of this.#store.watch(this.key, options)) return;
       } catch {
         // The history was compacted, or no server answers. If that lasts, the lease is lost.
-        await sleep(clock, REWATCH_MS, signal);
+        await sleepOrReject(clock, REWATCH_MS, signal);
       }
     }
   }

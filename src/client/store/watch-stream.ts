@@ -14,7 +14,7 @@ import type { Calls, StreamingCall } from "../calls/calls.js";
 import { MAX_LOGINS } from "../calls/login.js";
 import { FIRST_ATTEMPT_MS } from "../calls/probe.js";
 import { isLoggedOut, isTooLarge, isWorthRepeating, refusalIn, refusalOf } from "../calls/server-errors.js";
-import { sleep } from "../connection/waiting.js";
+import { sleepOrReject } from "../connection/waiting.js";
 
 /** A watch that uses the stream. */
 export interface Watcher {
@@ -172,7 +172,7 @@ export class WatchStream {
       // If the server had worked, try the next one without a pause.
       if (hasServed) pauseMs = FIRST_PAUSE_MS;
       else {
-        await sleep(this.#calls.clock, pauseMs);
+        await sleepOrReject(this.#calls.clock, pauseMs);
         pauseMs = Math.min(pauseMs * 2, MAX_PAUSE_MS);
       }
     }

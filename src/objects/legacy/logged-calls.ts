@@ -4,10 +4,10 @@ import { stateIn } from "../../library/machine/json-state.js";
 import { MachineMismatch, StateCorrupt } from "../../library/machine/machine.js";
 import type { CommandContext } from "../../library/machine/named-functions.js";
 import { Draft } from "../machine/draft.js";
+import { decodeValue, type EncodedValue } from "../machine/formats/value.js";
 import type { Objects } from "../machine/objects.js";
-import { type Packed, unpack } from "../machine/outcomes.js";
 import { postpone, runAlarm } from "../machine/run/alarms.js";
-import { type Endings, PACKED, packedResult, runCall } from "../machine/run/calls.js";
+import { ENCODED, type Endings, encodeLimitedResult, runCall } from "../machine/run/calls.js";
 import { deleteEffect, retryEffect } from "../machine/run/effects.js";
 import type { Run } from "../machine/run/run.js";
 import { checkVersions } from "../machine/shapes.js";
@@ -64,7 +64,7 @@ function replaying<Fields>(step: (run: Run, fields: Fields) => unknown) {
 
 /** With one shard, a call had no ticket, and its outcome was not encoded. */
 const AS_THEY_ARE: Endings<unknown> = {
-  repeated: (record) => unpack(record),
+  repeated: (record) => decodeValue(record),
   returned: (result) => result,
   refused(thrown) {
     throw thrown;
@@ -72,14 +72,14 @@ const AS_THEY_ARE: Endings<unknown> = {
 };
 
 /** With shards, a command was refused if its result had a class. */
-const WITHOUT_CLASSES: Endings<Packed> = { ...PACKED, returned: packedResult };
+const WITHOUT_CLASSES: Endings<EncodedValue> = { ...ENCODED, returned: encodeLimitedResult };
 
 function runLoggedCall<T>(run: Run, [id, command, once, argument]: CallFields, endings: Endings<T>): T {
   return runCall(run, { id, command, once, argument }, endings);
 }
 
 /** Such a call may be in the log several times. Also throws `Forgotten`. */
-function runRouted(run: Run, [[node, incarnation, number, settled], call]: RoutedFields): Packed {
+function runRouted(run: Run, [[node, incarnation, number, settled], call]: RoutedFields): EncodedValue {
   const ticket = { node, incarnation, number, settled };
   return run.draft.sessions.once(ticket, run.now, () => runLoggedCall(run, call, WITHOUT_CLASSES));
 }

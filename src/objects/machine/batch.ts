@@ -6,7 +6,7 @@ import type { ObjectStore } from "../store/store.js";
 import { rowOf } from "../store/table.js";
 import type { Ticket } from "./call-sessions.js";
 import type { Change } from "./draft.js";
-import type { Packed } from "./outcomes.js";
+import type { EncodedValue } from "./formats/value.js";
 
 /** A shorter record is logged whole. */
 const LEAST_DELTA_BYTES = 64;
@@ -47,7 +47,7 @@ export interface Write {
 /** How a call has ended. */
 export interface Ending {
   readonly ticket: Ticket;
-  readonly outcome: Packed;
+  readonly outcome: EncodedValue;
   readonly rerun: Rerun | null;
 }
 

@@ -1,7 +1,7 @@
 // The outcomes of calls, until their callers have them. They are part of the state, so a call that is sent again
 // to another member, even to one that has joined since, is not executed again.
 import { mixNumber } from "../../base/digest.js";
-import type { Packed } from "./outcomes.js";
+import type { EncodedValue } from "./formats/value.js";
 
 /** Far longer than any call is retried. */
 const KEPT_MS = 600_000;
@@ -24,7 +24,7 @@ interface Session {
   readonly incarnation: number;
   settled: number;
   usedAt: number;
-  readonly outcomes: Map<number, Packed>;
+  readonly outcomes: Map<number, EncodedValue>;
 }
 
 export interface SavedSessions {
@@ -45,7 +45,11 @@ export class CallSessions {
   saved: SavedSessions | undefined;
 
   /** Calls `execute` at most once for a ticket, unless it throws. */
-  once({ node, incarnation, number, settled }: Ticket, now: number, execute: () => Packed): Packed {
+  once(
+    { node, incarnation, number, settled }: Ticket,
+    now: number,
+    execute: () => EncodedValue,
+  ): EncodedValue {
     this.saved ??= { sweptAt: now, byNode: new Map() };
     if (now - this.saved.sweptAt > KEPT_MS) sweep(this.saved, now);
     let session = this.saved.byNode.get(node);
@@ -66,7 +70,7 @@ export class CallSessions {
   }
 
   /** For a call that has been executed on a copy of these sessions. */
-  keep(ticket: Ticket, now: number, outcome: Packed): void {
+  keep(ticket: Ticket, now: number, outcome: EncodedValue): void {
     try {
       this.once(ticket, now, () => outcome);
     } catch (error) {
@@ -76,7 +80,7 @@ export class CallSessions {
   }
 
   /** Null if it is not kept. */
-  find({ node, incarnation, number }: Ticket): { readonly outcome: Packed } | null {
+  find({ node, incarnation, number }: Ticket): { readonly outcome: EncodedValue } | null {
     const session = this.saved?.byNode.get(node);
     if (session?.incarnation !== incarnation || !session.outcomes.has(number)) return null;
     const outcome = session.outcomes.get(number);
@@ -109,11 +113,11 @@ export function dropOutcomes({ byNode }: SavedSessions): void {
     for (const number of outcomes.keys()) outcomes.set(number, DROPPED);
 }
 
-function isDropped(outcome: Packed): boolean {
+function isDropped(outcome: EncodedValue): boolean {
   return outcome instanceof Uint8Array && outcome.length === 0;
 }
 
-function kept(outcome: Packed): Packed {
+function kept(outcome: EncodedValue): EncodedValue {
   if (isDropped(outcome)) throw new Forgotten();
   return outcome;
 }

@@ -2,7 +2,7 @@
 // Rule: a draft changes nothing in the store. It only takes over the decoded values of the objects that it changes.
 import { Renewal } from "../../base/renewal.js";
 import type { TableName } from "../store/database.js";
-import { type ObjectValue, objectIn, objectRecord } from "../store/records.js";
+import { decodeObject, encodeObject, type ObjectValue } from "../store/records.js";
 import type { ObjectStore, Rows } from "../store/store.js";
 import { type Row, rowOf } from "../store/table.js";
 import type { CallSessions } from "./call-sessions.js";
@@ -59,7 +59,7 @@ export class Draft implements Rows {
   get(id: string): ObjectValue | null {
     const change = this.#latest("objects", id);
     if (change === undefined) return this.store.get(id);
-    change.value ??= change.row && objectIn(change.row.record);
+    change.value ??= change.row && decodeObject(change.row.record);
     return change.value;
   }
 
@@ -82,7 +82,7 @@ export class Draft implements Rows {
     return change?.isSealed === false ? change.before : (this.row("objects", id)?.record ?? null);
   }
 
-  putObject(id: string, value: ObjectValue, record = objectRecord(value)): void {
+  putObject(id: string, value: ObjectValue, record = encodeObject(value)): void {
     this.#write("objects", id, rowOf(id, value.alarms[0]?.at ?? null, record)).value = value;
   }
 

@@ -8,8 +8,8 @@ import type {
   CommandContext,
   QueryContext,
 } from "../../library/machine/named-functions.js";
+import type { ErrorFields } from "./formats/value.js";
 import { ObjectType } from "./object-type.js";
-import type { ErrorFields } from "./outcomes.js";
 
 /** What a command may use besides the state and its argument. If it throws, none of these calls has an effect. */
 export interface ObjectContext extends CommandContext {

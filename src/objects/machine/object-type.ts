@@ -7,7 +7,7 @@ import { isPlain } from "../../library/machine/plain.js";
 import { checkSynchronous } from "../../library/machine/synchronous.js";
 import { versionsOf } from "../../library/machine/versions.js";
 import { shown } from "../../library/node/option-values.js";
-import { limitedBytes } from "../store/records.js";
+import { encodeLimited } from "../store/records.js";
 import type { CatalogEntry } from "./catalog.js";
 
 const OPTIONS = ["initial", "commands", "queries", "effects", "version", "migrations", "onceMs", "grows"];
@@ -72,7 +72,7 @@ export class ObjectType {
     this.entry = {
       version,
       migrations: numbers,
-      initial: limitedBytes(treeOf(initial), "initial"),
+      initial: encodeLimited(treeOf(initial), "initial"),
       commands: Object.keys(commands).sort(),
       effects: Object.keys(effects).sort(),
       onceMs,

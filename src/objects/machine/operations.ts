@@ -1,4 +1,4 @@
-// What can happen to the objects of one Paxos group. Each operation is one command of its log; `log-format.ts` has
+// What can happen to the objects of one Paxos group. Each operation is one command of its log; `formats/log.ts` has
 // the stored form.
 import type { Batch } from "./batch.js";
 import type { Catalog, Entries } from "./catalog.js";

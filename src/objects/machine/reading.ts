@@ -11,7 +11,7 @@ import { migratedCopy } from "./run/migrations.js";
 import { entryExpectedBy, ProgramBehind } from "./shapes.js";
 
 /** A program's query of one object. */
-export interface Question {
+export interface Query {
   readonly id: string;
   readonly query: string;
   readonly argument: unknown;
@@ -24,7 +24,7 @@ export interface Page {
   readonly limit: number;
 }
 
-export function answer(objects: Objects, { id, query, argument }: Question, { now }: QueryContext): unknown {
+export function answer(objects: Objects, { id, query, argument }: Query, { now }: QueryContext): unknown {
   const method = objects.types.get(typeIn(id))?.queries.get(query);
   assert(method !== undefined, "only queries of this program are asked");
   const entry = expectedEntryOf(objects, id);

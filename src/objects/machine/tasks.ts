@@ -2,8 +2,8 @@
 // Those that nodes send each other are a released format, with the names of their fields.
 import type { Queue, WorkKind } from "../store/message-records.js";
 import type { Ticket } from "./call-sessions.js";
+import type { EncodedValue } from "./formats/value.js";
 import type { Call, DueAlarm, FailedEffect } from "./operations.js";
-import type { Packed } from "./outcomes.js";
 
 /** What a command has returned or thrown, as it is. */
 export interface Original {
@@ -25,7 +25,7 @@ export interface CallTask {
   readonly command: string;
   /** The caller's idempotency key; empty if there is none. */
   readonly once: string;
-  readonly argument: Packed;
+  readonly argument: EncodedValue;
   /** An earlier attempt got no answer, perhaps because the command never returns. */
   readonly isRetry: boolean;
   /** Only with one shard, and it does not travel to another node. */

@@ -4,7 +4,7 @@ import type { Clock } from "../../base/clock.js";
 import type { WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import type { Call } from "../machine/operations.js";
-import type { Page, Question } from "../machine/reading.js";
+import type { Page, Query } from "../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../machine/tasks.js";
 import type { LogQuery } from "../object-machine.js";
 
@@ -19,7 +19,7 @@ export interface Cluster {
   readonly shards: number;
   /** It may throw instead of rejecting. */
   call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown>;
-  read(question: Question, options?: ReadOptions): Promise<unknown>;
+  read(query: Query, options?: ReadOptions): Promise<unknown>;
   /** It is repeated until it has an answer, or `requestTimeoutMs` has passed. */
   perform(shard: number, task: RemoteTask): Promise<unknown>;
   inspect(shard: number, inspection: Inspection, options?: ReadOptions): Promise<unknown>;
@@ -31,5 +31,5 @@ export interface Backend extends Cluster {
   knowsSafeDeploys(options?: ReadOptions): Promise<boolean>;
   perform(shard: number, task: RemoteTask | ForgetType): Promise<unknown>;
   ids(first: Page, options: ReadOptions): AsyncIterable<string>;
-  answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown>;
+  answers(query: Query, options: WatchOptions): AsyncIterableIterator<unknown>;
 }

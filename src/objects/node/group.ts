@@ -15,9 +15,9 @@ import { UsedTooLate } from "../machine/used-too-late.js";
 import type { LogQuery } from "../object-machine.js";
 import { Forwarder } from "./calls/forwarder.js";
 import { GroupLog, type ObjectReplica } from "./calls/group-log.js";
-import type { Pace } from "./calls/pace.js";
-import { Runner } from "./calls/runner.js";
 import { answerForwardedQueries, forwardQuery } from "./deploys/forwarded-queries.js";
+import type { Pace } from "./leader/pace.js";
+import { Runner } from "./leader/runner.js";
 
 /** A mistake in a program can make a million objects fail. */
 const REPORT_PAUSE_MS = 1000;

@@ -175,9 +175,9 @@ export function collectionOf(
       const watch = (query: unknown, options: WatchOptions = {}): AsyncGenerator<never> => {
         checkWatchOptions(options);
         const [name, argument] = type.queries.parse(copyOf(query));
-        const question = { id, query: name, argument };
+        const parsed = { id, query: name, argument };
         return interruptible(options.signal, (signal) =>
-          backend.answers(question, { ...options, signal }),
+          backend.answers(parsed, { ...options, signal }),
         ) as AsyncGenerator<never>;
       };
       return { key, commands, queries, watch, inspect };

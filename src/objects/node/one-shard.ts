@@ -6,10 +6,10 @@ import type { WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
 import type { Call } from "../machine/operations.js";
-import type { Page, Question } from "../machine/reading.js";
+import type { Page, Query } from "../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../machine/tasks.js";
 import type { Backend, Inspection } from "./backend.js";
-import { OwnCalls } from "./calls/own-calls.js";
+import { OwnCalls } from "./calls/to-leader.js";
 import { type Group, releasesUnknown } from "./group.js";
 import { paged } from "./handles.js";
 import { Watches } from "./watches.js";
@@ -47,7 +47,7 @@ export class OneShard implements Backend {
     return this.calls.call(call, signal);
   }
 
-  read(answer: Question, options?: ReadOptions): Promise<unknown> {
+  read(answer: Query, options?: ReadOptions): Promise<unknown> {
     return this.#group.read({ answer }, options);
   }
 
@@ -55,8 +55,8 @@ export class OneShard implements Backend {
     return paged(first, (ids) => this.#group.read({ ids }, options));
   }
 
-  answers(question: Question, options: WatchOptions): AsyncIterableIterator<unknown> {
-    return this.#watches.answers(question, options);
+  answers(query: Query, options: WatchOptions): AsyncIterableIterator<unknown> {
+    return this.#watches.answers(query, options);
   }
 
   inspect(_shard: number, inspection: Inspection, options?: ReadOptions): Promise<unknown> {

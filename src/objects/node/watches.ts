@@ -6,12 +6,12 @@ import type { ReadOptions } from "../../library/replica/calls/call-options.js";
 import { isBusy } from "../../library/replica/calls/errors.js";
 import { Waiters } from "../../library/replica/calls/waiters.js";
 import type { Clock } from "../../library/replica/ports.js";
-import type { Question } from "../machine/reading.js";
+import type { Query } from "../machine/reading.js";
 import type { Group } from "./group.js";
 
 const RETRY_MS = 100;
 
-class WatchedObject implements Watched<Question, unknown> {
+class WatchedObject implements Watched<Query, unknown> {
   readonly #group: Group;
   readonly clock: Clock;
   readonly waiters: Waiters;
@@ -38,7 +38,7 @@ class WatchedObject implements Watched<Question, unknown> {
   }
 
   /** A watch outlasts the time without a leader, also while its queries are forwarded. */
-  async read(answer: Question, options?: ReadOptions): Promise<unknown> {
+  async read(answer: Query, options?: ReadOptions): Promise<unknown> {
     const { replica, objects } = this.#group;
     for (;;) {
       try {
@@ -76,14 +76,14 @@ export class Watches {
     });
   }
 
-  async *answers(question: Question, options: WatchOptions): AsyncGenerator<unknown, void, void> {
+  async *answers(query: Query, options: WatchOptions): AsyncGenerator<unknown, void, void> {
     await this.#catchUp(options.signal);
-    const { id } = question;
+    const { id } = query;
     const watched = this.#watched.get(id) ?? new WatchedObject(this.#group);
     this.#watched.set(id, watched);
     watched.watches += 1;
     try {
-      yield* answers(watched, question, options);
+      yield* answers(watched, query, options);
     } finally {
       watched.watches -= 1;
       if (watched.watches === 0) this.#watched.delete(id);

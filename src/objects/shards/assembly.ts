@@ -5,7 +5,7 @@ import { timesOf } from "../../library/node/replica-options.js";
 import { builtInDriver } from "../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Objects } from "../machine/objects.js";
-import { Pace } from "../node/calls/pace.js";
+import { Pace } from "../node/leader/pace.js";
 import { type Control, controlOf, type ObjectNode } from "../node/object-node.js";
 import { type ObjectOptions, objectMachine } from "../object-machine.js";
 import type { HostOptions } from "./host/copy.js";

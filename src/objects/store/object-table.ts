@@ -15,7 +15,7 @@ import {
 } from "./table.js";
 
 /** In place of the record of a packed object. No record is as short. */
-const PACKED = Uint8Array.of(0);
+const ENCODED = Uint8Array.of(0);
 const NO_RECORD = new Uint8Array(0);
 
 /**
@@ -85,7 +85,7 @@ export class ObjectTable {
     if (row === null) this.rows.delete(id);
     else if (!packs) this.rows.put({ ...row, record: new Uint8Array(row.record) });
     else if (!exists || due !== row.due || !(isChanged || object.isPacked))
-      this.rows.put(rowOf(id, row.due, PACKED));
+      this.rows.put(rowOf(id, row.due, ENCODED));
     const record = row?.record ?? NO_RECORD;
     if (packs) {
       this.changedBytes += record.length - (isChanged ? object.record.length : 0);
@@ -124,7 +124,7 @@ export class ObjectTable {
 
   nextDue(limit: number, after?: DuePlace): DueRow[] {
     return this.rows.nextDue(limit, after).map((row) => {
-      if (row.bytes !== PACKED.length) return row;
+      if (row.bytes !== ENCODED.length) return row;
       return { ...row, bytes: this.#changed.get(row.id)?.record.length ?? this.#packs.sizeOf(row.id) };
     });
   }
@@ -143,7 +143,7 @@ export class ObjectTable {
 }
 
 function isPacked({ record }: Row): boolean {
-  return record.length === PACKED.length;
+  return record.length === ENCODED.length;
 }
 
 function missing(id: string): Error {

@@ -49,7 +49,7 @@ export function writeRow(writer: ByteWriter, { id, due, sum, record }: Row): voi
 }
 
 /** Throws if it is damaged. */
-export function rowIn(bytes: Uint8Array): Row {
+export function decodeRow(bytes: Uint8Array): Row {
   const reader = new ByteReader(bytes);
   const sum = reader.u32() | 0;
   const id = reader.text();
@@ -57,7 +57,7 @@ export function rowIn(bytes: Uint8Array): Row {
   return verified({ id, due: time === 0 ? null : time - 1, sum, record: reader.raw(reader.remaining) });
 }
 
-export function directoryBytes(directory: number, entries: readonly PackEntry[]): Uint8Array {
+export function encodeDirectory(directory: number, entries: readonly PackEntry[]): Uint8Array {
   const start = firstPackOf(directory) * PACK_SPAN;
   const writer = new ByteWriter(16 * entries.length + 64);
   writer.u32(0);
@@ -72,7 +72,7 @@ export function directoryBytes(directory: number, entries: readonly PackEntry[])
 }
 
 /** Throws if it is damaged. */
-export function entriesIn(directory: number, bytes: unknown): PackEntry[] {
+export function decodeDirectory(directory: number, bytes: unknown): PackEntry[] {
   if (!isIntact(directory, bytes))
     throw damaged(`the directory ${directory} of the packs has a wrong checksum`);
   const start = firstPackOf(directory) * PACK_SPAN;

@@ -1,7 +1,7 @@
 // Appends the rows of one commit to new packs, and lists them in new directories.
 import { ByteWriter } from "../../base/bytes.js";
 import {
-  directoryBytes,
+  encodeDirectory,
   firstPackOf,
   PACK_SPAN,
   PACKS_PER_DIRECTORY,
@@ -13,7 +13,7 @@ export interface PackLimits {
   /** Less than `PACK_SPAN`. A longer row has a pack of its own. */
   readonly packBytes: number;
   /** A directory ends when its rows have this many bytes, because it is cleaned at once. */
-  readonly directoryBytes: number;
+  readonly encodeDirectory: number;
 }
 
 export class PackWriter {
@@ -38,7 +38,7 @@ export class PackWriter {
   add(hash: number, replaced: number | null, row: Uint8Array): void {
     const { length } = row;
     if (this.#pack.length + length > this.#limits.packBytes) this.#endPack();
-    if (this.#packs === PACKS_PER_DIRECTORY || this.#bytes >= this.#limits.directoryBytes) this.end();
+    if (this.#packs === PACKS_PER_DIRECTORY || this.#bytes >= this.#limits.encodeDirectory) this.end();
     const place = (firstPackOf(this.#directory) + this.#packs) * PACK_SPAN + this.#pack.length;
     this.#entries.push({ hash, place, length, replaced });
     this.#pack.raw(row);
@@ -60,7 +60,7 @@ export class PackWriter {
     this.#endPack();
     this.#transaction
       .statement("INSERT INTO directories VALUES (?, ?)")
-      .run(this.#directory, directoryBytes(this.#directory, this.#entries));
+      .run(this.#directory, encodeDirectory(this.#directory, this.#entries));
     this.directories.push(this.#entries);
     this.#directory += 1;
     this.#packs = 0;

@@ -3,14 +3,14 @@
 // only the oldest directory is ever cleaned, so no deletion is forgotten before the row that it deletes (O9).
 import { ByteWriter } from "../../base/bytes.js";
 import {
-  entriesIn,
+  decodeDirectory,
+  decodeRow,
   firstPackOf,
   hashOf,
   type Location,
   PACK_SPAN,
   type PackEntry,
   packOf,
-  rowIn,
   writeRow,
 } from "./pack-format.js";
 import { PackIndex } from "./pack-index.js";
@@ -37,7 +37,7 @@ export interface PackSettings extends PackLimits {
 /** A search has smaller sizes, and a worse hash. */
 export const PACK_SETTINGS: PackSettings = {
   packBytes: 4000,
-  directoryBytes: 1 << 20,
+  encodeDirectory: 1 << 20,
   directoryWeight: 16 << 10,
   hashOf,
 };
@@ -109,7 +109,10 @@ export class Packs {
   }
 
   #entriesOf(directory: number): PackEntry[] {
-    return entriesIn(directory, this.#select("SELECT bytes FROM directories WHERE number = ?", directory));
+    return decodeDirectory(
+      directory,
+      this.#select("SELECT bytes FROM directories WHERE number = ?", directory),
+    );
   }
 
   #select(sql: string, ...parameters: number[]): unknown {
@@ -131,7 +134,7 @@ export class Packs {
 
   #rowAt({ place, length }: Location): Row {
     const sql = "SELECT substr(bytes, ?, ?) AS bytes FROM packs WHERE number = ?";
-    return rowIn(checked(this.#select(sql, (place % PACK_SPAN) + 1, length, packOf(place)), length));
+    return decodeRow(checked(this.#select(sql, (place % PACK_SPAN) + 1, length, packOf(place)), length));
   }
 
   /** About the size of an object's record, without reading it. */
@@ -180,7 +183,7 @@ export class Packs {
     const excess = this.excessBytes(isDiskFull);
     if (this.#extent === null || excess <= 0) return null;
     const writer = new PackWriter(this.#transaction, this.#settings, this.#extent.next);
-    const budget = CLEANING_PACE * this.#settings.directoryBytes;
+    const budget = CLEANING_PACE * this.#settings.encodeDirectory;
     return this.#cleanAndEnd(this.#extent, writer, { replaced: new Set(), excess, budget });
   }
 

@@ -37,7 +37,7 @@ type EffectFields = readonly [object: string, name: string, failures: number, ar
 type ResultIdFields = readonly [object: string, command: string, once: string];
 
 /** Throws a `RangeError` if the value is too large. `what` begins its message. */
-export function limitedBytes(value: unknown, what: string): Uint8Array {
+export function encodeLimited(value: unknown, what: string): Uint8Array {
   const bytes = stateBytesUpTo(value, MOST_BYTES);
   if (bytes !== null) return bytes;
   throw new RangeError(
@@ -45,10 +45,10 @@ export function limitedBytes(value: unknown, what: string): Uint8Array {
   );
 }
 
-/** With `limitedBytes` as `encode`, it throws if the object is too large. */
-export function objectRecord(
+/** With `encodeLimited` as `encode`, it throws if the object is too large. */
+export function encodeObject(
   { shape, state, alarms }: ObjectValue,
-  encode: typeof limitedBytes = stateBytes,
+  encode: typeof encodeLimited = stateBytes,
 ): Uint8Array {
   return encode([shape, state, ...alarms.map(alarmFields)] satisfies ObjectFields, "the object");
 }
@@ -57,7 +57,7 @@ function alarmFields({ command, at, failures, argument }: Alarm): AlarmFields {
   return [command, at, failures, argument];
 }
 
-export function objectIn(record: Uint8Array): ObjectValue {
+export function decodeObject(record: Uint8Array): ObjectValue {
   const [shape, state, ...alarms] = stateIn(record) as ObjectFields;
   return { shape, state, alarms: alarms.map(alarmIn) };
 }
@@ -66,15 +66,15 @@ function alarmIn([command, at, failures, argument]: AlarmFields): Alarm {
   return { command, at, failures, argument };
 }
 
-/** With `limitedBytes` as `encode`, it throws if the argument is too large. */
-export function effectRecord(
+/** With `encodeLimited` as `encode`, it throws if the argument is too large. */
+export function encodeEffect(
   { object, name, failures, argument }: Effect,
-  encode: typeof limitedBytes = stateBytes,
+  encode: typeof encodeLimited = stateBytes,
 ): Uint8Array {
   return encode([object, name, failures, argument] satisfies EffectFields, `the argument of ${name}`);
 }
 
-export function effectIn(record: Uint8Array): Effect {
+export function decodeEffect(record: Uint8Array): Effect {
   const [object, name, failures, argument] = stateIn(record) as EffectFields;
   return { object, name, failures, argument };
 }

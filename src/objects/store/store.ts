@@ -6,7 +6,7 @@ import { bytesEqual } from "../../base/bytes.js";
 import { Cache } from "./cache.js";
 import type { ObjectDatabase, TableName } from "./database.js";
 import type { StoredObject } from "./object-table.js";
-import { type Effect, effectIn, type ObjectValue, objectIn } from "./records.js";
+import { decodeEffect, decodeObject, type Effect, type ObjectValue } from "./records.js";
 import { type Row, rowOf } from "./table.js";
 
 /** A larger object counts as several in the cache. */
@@ -48,7 +48,7 @@ export class ObjectStore implements Rows {
   get(id: string): ObjectValue | null {
     const object = this.#object(id);
     if (!object.exists) return null;
-    const value = object.value ?? objectIn(object.record);
+    const value = object.value ?? decodeObject(object.record);
     // A small cache may have evicted it at once.
     if (object.weight > 0) object.value = value;
     return value;
@@ -118,7 +118,7 @@ export class ObjectStore implements Rows {
 
   effect(id: string): Effect | null {
     const row = this.database.effects.get(id);
-    return row && effectIn(row.record);
+    return row && decodeEffect(row.record);
   }
 }
 

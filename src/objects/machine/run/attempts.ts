@@ -9,7 +9,7 @@ import {
   noteOf,
   recordOf,
 } from "../../store/message-records.js";
-import { effectIn } from "../../store/records.js";
+import { decodeEffect } from "../../store/records.js";
 import type { Rows } from "../../store/store.js";
 import type { Draft } from "../draft.js";
 import { ObjectFailed, SET_ASIDE } from "../object-failed.js";
@@ -114,7 +114,7 @@ export function beginEffect(run: Run, id: string): ObjectFailed | null {
     );
     return null;
   }
-  const { object, name } = effectIn(row.record);
+  const { object, name } = decodeEffect(row.record);
   const cause = new KilledLeaders();
   draft.delete("notes", ATTEMPTS_PREFIX + id);
   retryEffect(run, { id, time }, cause);

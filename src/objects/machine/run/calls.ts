@@ -1,8 +1,8 @@
 // Runs the call of a program: at most once for its ticket, and at most once for its `once`. A refusal is an outcome
 // like any other.
-import { limitedBytes, resultIdOf } from "../../store/records.js";
+import { encodeLimited, resultIdOf } from "../../store/records.js";
+import { type EncodedValue, encodeRefusal, encodeResult, encodeValue } from "../formats/value.js";
 import type { Call } from "../operations.js";
-import { type Packed, pack, refusalRecord, resultRecord } from "../outcomes.js";
 import { encodePlainly } from "./classes.js";
 import { type Done, prepare, runCommand } from "./commands.js";
 import { keepResult, keptResult } from "./pins.js";
@@ -17,15 +17,15 @@ export interface Endings<T> {
   refused(thrown: unknown): T;
 }
 
-export const packedResult = (result: unknown): Packed =>
-  pack(result, "the result of a command", limitedBytes);
-const keptRecord = (result: unknown): Uint8Array => resultRecord(result, "the result of a call with once");
+export const encodeLimitedResult = (result: unknown): EncodedValue =>
+  encodeValue(result, "the result of a command", encodeLimited);
+const keptRecord = (result: unknown): Uint8Array => encodeResult(result, "the result of a call with once");
 
 /** With shards, an outcome is only what can be sent to another node. */
-export const PACKED: Endings<Packed> = {
+export const ENCODED: Endings<EncodedValue> = {
   repeated: (record) => record.slice(),
-  returned: (result) => encodePlainly(result, packedResult),
-  refused: refusalRecord,
+  returned: (result) => encodePlainly(result, encodeLimitedResult),
+  refused: encodeRefusal,
 };
 
 /** Throws `NotRun`, and interruptions. */
@@ -49,7 +49,7 @@ export function runCall<T>(run: Run, { id, command, once, argument }: Call, endi
     });
   } catch (error) {
     if (isInterruption(error) || error instanceof NotRun) throw error;
-    if (resultId !== null) keepResult(run, id, once, resultId, refusalRecord(error));
+    if (resultId !== null) keepResult(run, id, once, resultId, encodeRefusal(error));
     return endings.refused(error);
   }
 }

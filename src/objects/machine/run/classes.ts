@@ -8,10 +8,17 @@ import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { StateNotWritable } from "../../../library/machine/machine.js";
 import { OBJECT } from "../../../library/machine/state-format.js";
 import { FOREIGN, flawOf, kindOf } from "../../../library/machine/storable.js";
-import { objectIn, objectRecord } from "../../store/records.js";
+import { decodeObject, encodeObject } from "../../store/records.js";
 import type { Rerun } from "../batch.js";
 import { type CatalogEntry, shapeOf } from "../catalog.js";
-import { type Packed, pack, packedBytes, refusalFields, refusalIn, refusalRecord } from "../outcomes.js";
+import {
+  decodeRefusal,
+  type EncodedValue,
+  encodeRefusal,
+  encodeValue,
+  memoryFor,
+  refusalFields,
+} from "../formats/value.js";
 import { randomFrom } from "../seeds.js";
 import type { Original } from "../tasks.js";
 import { wishesFrom } from "./command-context.js";
@@ -81,17 +88,17 @@ export function encodePlainly<Encoded>(value: unknown, encode: (plain: unknown) 
   }
 }
 
-export function packAnswer(answer: unknown): Packed {
-  return encodePlainly(answer, (plain) => pack(plain, "the answer to a query"));
+export function encodeAnswer(answer: unknown): EncodedValue {
+  return encodePlainly(answer, (plain) => encodeValue(plain, "the answer to a query"));
 }
 
-export function packPlainForm(result: unknown): Packed {
-  return packResult(plainFormOf(result));
+export function encodePlainForm(result: unknown): EncodedValue {
+  return encodeCallResult(plainFormOf(result));
 }
 
-export function packResult(result: unknown): Packed {
-  const packed = pack(result, "the result of a command");
-  if (packedBytes(packed) <= MOST_RESULT_BYTES) return packed;
+export function encodeCallResult(result: unknown): EncodedValue {
+  const encoded = encodeValue(result, "the result of a command");
+  if (memoryFor(encoded) <= MOST_RESULT_BYTES) return encoded;
   throw new RangeError("the result of a command would be larger than the limit of 16 MiB: use a query");
 }
 
@@ -111,28 +118,28 @@ export function originalOf(
   invocation: Invocation,
   record: Uint8Array | null,
   { now, seed, className, sumAfter }: Rerun,
-  outcome: Packed,
+  outcome: EncodedValue,
 ): Original | null {
-  const object = record && objectIn(record);
+  const object = record && decodeObject(record);
   const state = object?.state ?? (stateIn(entry.initial) as object);
   const run = { program, now, random: randomFrom(seed ?? [0, 0, 0, 0]), isLogged: false };
-  const isOutcome = (packed: Packed): boolean =>
-    packed instanceof Uint8Array && outcome instanceof Uint8Array
-      ? bytesEqual(packed, outcome)
-      : packed === outcome;
+  const isOutcome = (encoded: EncodedValue): boolean =>
+    encoded instanceof Uint8Array && outcome instanceof Uint8Array
+      ? bytesEqual(encoded, outcome)
+      : encoded === outcome;
   try {
     const wishes = wishesFrom(object?.alarms ?? NO_ALARMS, 0);
     const result = invoke(run, invocation, state, wishes, (work) => work());
     const after = wishes.isRemoved
       ? null
-      : objectRecord({ shape: shapeOf(entry), alarms: wishes.alarms, state });
-    const isSame = sumOf({ record: after, wishes }) === sumAfter && isOutcome(packPlainForm(result));
+      : encodeObject({ shape: shapeOf(entry), alarms: wishes.alarms, state });
+    const isSame = sumOf({ record: after, wishes }) === sumAfter && isOutcome(encodePlainForm(result));
     return isSame ? { isRefusal: false, value: copyOf(result) } : null;
   } catch (thrown) {
-    if (isOutcome(refusalRecord(thrown))) return { isRefusal: true, value: thrown };
+    if (isOutcome(encodeRefusal(thrown))) return { isRefusal: true, value: thrown };
     if (className === null || classNameOf(thrown) !== className) return null;
     // Its message may have the time of day, or a random number.
-    for (const [name, field] of Object.entries(refusalIn(outcome as Uint8Array)))
+    for (const [name, field] of Object.entries(decodeRefusal(outcome as Uint8Array)))
       if (Reflect.get(thrown as Error, name) !== field) Reflect.set(thrown as Error, name, field);
     return { isRefusal: true, value: thrown };
   }

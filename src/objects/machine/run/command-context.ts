@@ -4,7 +4,7 @@ import { copyOf } from "../../../library/machine/copy.js";
 import { checkData, treeOf } from "../../../library/machine/json-value.js";
 import { shown } from "../../../library/node/option-values.js";
 import type { Message } from "../../store/message-records.js";
-import { type Alarm, type Effect, effectRecord, limitedBytes } from "../../store/records.js";
+import { type Alarm, type Effect, encodeEffect, encodeLimited } from "../../store/records.js";
 import type { CatalogEntry } from "../catalog.js";
 import { checkKey, idOf, keyIn, typeIn } from "../ids.js";
 import type { ObjectContext, SendOptions } from "../json-object.js";
@@ -84,7 +84,7 @@ export function contextFor(
       if (isLate("effect")) return;
       check("effect", name);
       const effect: Effect = { object: id, name, failures: 0, argument: dataOf(name, argument) };
-      const record = effectRecord(effect, limitedBytes);
+      const record = encodeEffect(effect, encodeLimited);
       wishes.effects.push(record);
       wishes.bytes += record.length + ROW_BYTES;
     },
@@ -105,7 +105,9 @@ export function contextFor(
       const to = idOf(type, key);
       // Both ids are in the record and in the name of a row.
       wishes.bytes +=
-        limitedBytes(argument, `the argument of ${command}`).length + 3 * (id.length + to.length) + ROW_BYTES;
+        encodeLimited(argument, `the argument of ${command}`).length +
+        3 * (id.length + to.length) +
+        ROW_BYTES;
       wishes.messages.push({ from: id, to, command, argument, onRefused, isReturn: false, sentAt: now });
     },
   };

@@ -3,7 +3,7 @@ import { stateIn } from "../../../library/machine/json-state.js";
 import { MachineMismatch } from "../../../library/machine/machine.js";
 import { isPromise } from "../../../library/machine/synchronous.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
-import { type Alarm, limitedBytes, type ObjectValue, objectRecord } from "../../store/records.js";
+import { type Alarm, encodeLimited, encodeObject, type ObjectValue } from "../../store/records.js";
 import { shapeOf } from "../catalog.js";
 import { typeIn } from "../ids.js";
 import { missingCommand } from "../missing-command.js";
@@ -81,7 +81,7 @@ export function runCommand<T>(
   let record: Uint8Array | null;
   let finished: T;
   try {
-    record = wishes.isRemoved ? null : objectRecord(value, limitedBytes);
+    record = wishes.isRemoved ? null : encodeObject(value, encodeLimited);
     if (!run.isLogged) checkSize(wishes);
     for (const message of wishes.messages) checkRoom(run, message, isMessage);
     finished = finish(result, { record, wishes });

@@ -1,5 +1,5 @@
 // Records how an attempt of an effect has ended.
-import { effectIn, effectRecord } from "../../store/records.js";
+import { decodeEffect, encodeEffect } from "../../store/records.js";
 import type { FailedEffect } from "../operations.js";
 import { forgetFailure, noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
 import { type Run, retryAt } from "./run.js";
@@ -8,7 +8,7 @@ import { type Run, retryAt } from "./run.js";
 export function deleteEffect(run: Run, id: string): boolean {
   const row = run.draft.row("effects", id);
   if (row === null) return false;
-  const { object, failures } = effectIn(row.record);
+  const { object, failures } = decodeEffect(row.record);
   if (failures > 0) forgetFailure(run, { kind: "effect", object, id });
   run.draft.delete("effects", id);
   return true;
@@ -17,9 +17,9 @@ export function deleteEffect(run: Run, id: string): boolean {
 export function retryEffect(run: Run, { id, time }: FailedEffect, error: unknown): void {
   const row = run.draft.row("effects", id);
   if (row === null) return;
-  const effect = effectIn(row.record);
+  const effect = decodeEffect(row.record);
   const { object, failures } = effect;
   const due = setsAside(run, error) ? SET_ASIDE_UNTIL : retryAt(time, failures);
-  run.draft.put("effects", id, due, effectRecord({ ...effect, failures: failures + 1 }));
+  run.draft.put("effects", id, due, encodeEffect({ ...effect, failures: failures + 1 }));
   noteFailure(run, { kind: "effect", object, id }, error);
 }

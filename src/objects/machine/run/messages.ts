@@ -17,10 +17,10 @@ import {
   type Receipt,
   recordOf,
 } from "../../store/message-records.js";
+import { refusalFields } from "../formats/value.js";
 import { describeId, keyIn, typeIn } from "../ids.js";
 import type { Refusal } from "../json-object.js";
 import { KEPT_AS_DEAD_LETTER, ObjectFailed, SET_ASIDE } from "../object-failed.js";
-import { refusalFields } from "../outcomes.js";
 import type { FullInboxes, Fullness, Parcel } from "../tasks.js";
 import { prepare, runCommand } from "./commands.js";
 import { errorTextOf, forgetFailure, noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";

@@ -3,7 +3,7 @@ import { copyOf } from "../../../library/machine/copy.js";
 import { MAP, OBJECT, SET } from "../../../library/machine/state-format.js";
 import { kindOf } from "../../../library/machine/storable.js";
 import { isPromise } from "../../../library/machine/synchronous.js";
-import { limitedBytes, type ObjectValue, objectRecord } from "../../store/records.js";
+import { encodeLimited, encodeObject, type ObjectValue } from "../../store/records.js";
 import type { CatalogEntry } from "../catalog.js";
 import { keyIn, typeIn } from "../ids.js";
 import { ObjectFailed } from "../object-failed.js";
@@ -31,7 +31,7 @@ export function migratedCopy(
         if ([OBJECT, MAP, SET, kindOf(state)].includes(kindOf(result)) && recording.held(result) === result)
           throw new TypeError("it has returned a new state, but must change the one that it is given");
       });
-      objectRecord({ shape: number, alarms, state }, limitedBytes);
+      encodeObject({ shape: number, alarms, state }, encodeLimited);
     } catch (error) {
       if (error instanceof NeedsMoreTime || error instanceof NotRun) throw error;
       throw new ObjectFailed("MIGRATION_FAILED", id, `migration ${number}`, error);

@@ -2,8 +2,8 @@
 // effect has ended, because until then the effect may call again, however long the cluster or its service is down (O8).
 import { noteOf, PIN_PREFIX, type Pin, recordOf } from "../../store/message-records.js";
 import { resultIdOf } from "../../store/records.js";
+import { isRefusal } from "../formats/value.js";
 import type { Call } from "../operations.js";
-import { isRefusal } from "../outcomes.js";
 import { entryOf, type Run } from "./run.js";
 
 /** The time and the count of `newId`. The lookahead finds matches that overlap. */

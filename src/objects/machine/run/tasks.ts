@@ -5,14 +5,14 @@ import { copyOf } from "../../../library/machine/copy.js";
 import { treeOf } from "../../../library/machine/json-value.js";
 import { deltaOf } from "../../store/delta.js";
 import type { Ending, Rerun } from "../batch.js";
-import { type Packed, refusalRecord, unpack } from "../outcomes.js";
+import { decodeValue, type EncodedValue, encodeRefusal } from "../formats/value.js";
 import type { TaskRandom } from "../seeds.js";
 import type { CallTask, Original, Task } from "../tasks.js";
 import { TookTooLong } from "../time-limit.js";
 import { runAlarm } from "./alarms.js";
 import { beginAttempt, beginEffect, effectSurvived, endAttempt } from "./attempts.js";
-import { type Endings, PACKED, runCall } from "./calls.js";
-import { classNameOf, isPlainData, packPlainForm, packResult, sumOf } from "./classes.js";
+import { ENCODED, type Endings, runCall } from "./calls.js";
+import { classNameOf, encodeCallResult, encodePlainForm, isPlainData, sumOf } from "./classes.js";
 import type { Done } from "./commands.js";
 import { deleteEffect, retryEffect } from "./effects.js";
 import { accept, dropDelivered, receive } from "./messages.js";
@@ -80,21 +80,21 @@ export function perform(run: TaskRun, task: Task): unknown {
 
 /** Each run gets its own, in which no part occurs twice, as with JSON. */
 export function argumentOf({ argument }: Pick<CallTask, "argument">): unknown {
-  return treeOf(unpack(argument));
+  return treeOf(decodeValue(argument));
 }
 
-function performCall(run: TaskRun, task: CallTask): Packed {
+function performCall(run: TaskRun, task: CallTask): EncodedValue {
   const { ticket, id, command, once } = task;
   return run.draft.sessions.once(ticket, run.now, () => {
     const keeping = run.program.place.shards === 1 ? new KeepingClasses(run, task) : null;
-    const outcome = runCall(run, { id, command, once, argument: argumentOf(task) }, keeping ?? PACKED);
+    const outcome = runCall(run, { id, command, once, argument: argumentOf(task) }, keeping ?? ENCODED);
     run.endings.push({ ticket, outcome, rerun: keeping?.rerun ?? null });
     return outcome;
   });
 }
 
 /** The leader's side of `classes.ts`. The draft still has the object as it was before the command. */
-class KeepingClasses implements Endings<Packed> {
+class KeepingClasses implements Endings<EncodedValue> {
   rerun: Rerun | null = null;
   readonly #run: TaskRun;
   readonly #task: CallTask;
@@ -104,20 +104,20 @@ class KeepingClasses implements Endings<Packed> {
     this.#task = task;
   }
 
-  repeated(record: Uint8Array): Packed {
+  repeated(record: Uint8Array): EncodedValue {
     return record.slice();
   }
 
-  returned(result: unknown, done: Done): Packed {
-    if (isPlainData(result)) return packResult(result);
+  returned(result: unknown, done: Done): EncodedValue {
+    if (isPlainData(result)) return encodeCallResult(result);
     this.#keep({ isRefusal: false, value: copyOf(result) }, sumOf(done));
-    return packPlainForm(result);
+    return encodePlainForm(result);
   }
 
-  refused(thrown: unknown): Packed {
+  refused(thrown: unknown): EncodedValue {
     // It must not run again without a time limit.
     if (!(thrown instanceof TookTooLong)) this.#keep({ isRefusal: true, value: thrown }, null);
-    return refusalRecord(thrown);
+    return encodeRefusal(thrown);
   }
 
   #keep(original: Original, sumAfter: number | null): void {

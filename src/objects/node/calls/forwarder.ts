@@ -4,23 +4,30 @@
 // the member gives up all that are open and begins a new series, in which its callers try again in order.
 import { Closed, NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
-import { mayPass } from "../../machine/missing-command.js";
-import { type Packed, pack, packedBytes, refusalIn, refusalRecord, unpack } from "../../machine/outcomes.js";
-import { revived } from "../../machine/revived.js";
-import type { CallTask, RemoteTask } from "../../machine/tasks.js";
-import type { Asker } from "./batch-maker.js";
-import type { ObjectReplica } from "./group-log.js";
 import {
-  answerBytes,
-  answersIn,
-  questionBytes,
-  questionIn,
+  decodeAnswers,
+  decodeQuestion,
+  encodeAnswers,
+  encodeQuestion,
   type TaskAnswer,
   type TaskQuestion,
-} from "./question-format.js";
-import type { Runner } from "./runner.js";
+} from "../../machine/formats/forwarding.js";
+import {
+  decodeRefusal,
+  decodeValue,
+  type EncodedValue,
+  encodeRefusal,
+  encodeValue,
+  memoryFor,
+} from "../../machine/formats/value.js";
+import { mayPass } from "../../machine/missing-command.js";
+import { revived } from "../../machine/revived.js";
+import type { CallTask, RemoteTask } from "../../machine/tasks.js";
+import type { Asker } from "../leader/batch-maker.js";
+import type { Runner } from "../leader/runner.js";
+import type { ObjectReplica } from "./group-log.js";
 
-/** By `packedBytes`, so 256 small calls. */
+/** By `memoryFor`, so 256 small calls. */
 const QUESTION_BYTES = 256 << 10;
 
 interface Waiting {
@@ -76,7 +83,7 @@ export class Forwarder {
   }
 
   #forward(task: CallTask | RemoteTask, asker: Asker): void {
-    const bytes = packedBytes(task.kind === "call" ? task.argument : null);
+    const bytes = memoryFor(task.kind === "call" ? task.argument : null);
     if (this.#waitingBytes + bytes > QUESTION_BYTES) this.#flush();
     this.#waitingBytes += bytes;
     if (this.#waiting.length === 0) queueMicrotask(() => this.#flush());
@@ -94,8 +101,8 @@ export class Forwarder {
     const question = { asker: options.id, series: this.#series.name, number: this.#series.next++, tasks };
     this.#open.set(waiting, clock.now());
     this.#timer ??= clock.at(clock.now() + options.electionMs, this.#checkSilence);
-    this.#replica.askLeader(questionBytes(question), { topic: Topic.tasks }).then(
-      (answer) => this.#onAnswer(waiting, answersIn(answer)),
+    this.#replica.askLeader(encodeQuestion(question), { topic: Topic.tasks }).then(
+      (answer) => this.#onAnswer(waiting, decodeAnswers(answer)),
       (error: Error) => this.#open.has(waiting) && this.#giveUpOpen(error.message),
     );
   }
@@ -111,8 +118,8 @@ export class Forwarder {
     this.#silences = 0;
     waiting.forEach(({ task, asker }, i) => {
       const { hasFailed, value } = answers[i] as TaskAnswer;
-      if (hasFailed) asker.reject(revived(refusalIn(value as Uint8Array)));
-      else asker.resolve(task.kind === "call" ? value : unpack(value));
+      if (hasFailed) asker.reject(revived(decodeRefusal(value as Uint8Array)));
+      else asker.resolve(task.kind === "call" ? value : decodeValue(value));
     });
   }
 
@@ -150,9 +157,9 @@ export class Forwarder {
   }
 
   async #answer(question: Uint8Array): Promise<Uint8Array> {
-    const { asker, series: name, number, tasks } = questionIn(question);
+    const { asker, series: name, number, tasks } = decodeQuestion(question);
     const known = this.#heard.get(asker);
-    if (number !== 0 && (known?.name !== name || known.next !== number)) return answerBytes([]);
+    if (number !== 0 && (known?.name !== name || known.next !== number)) return encodeAnswers([]);
     this.#heard.set(asker, { name, next: number + 1 });
     const answers = await this.#performAll(tasks, (error) => {
       // The asker will try it again, and its questions in transit must not overtake that.
@@ -161,7 +168,7 @@ export class Forwarder {
     });
     // The callers wait for their own log.
     if (this.#isOnlyShard) this.#replica.announceChosen(asker);
-    return answerBytes(answers);
+    return encodeAnswers(answers);
   }
 
   /** Resolves when all have ended. */
@@ -169,7 +176,7 @@ export class Forwarder {
     return new Promise((resolve) => {
       const answers = new Array<TaskAnswer>(tasks.length);
       let left = tasks.length;
-      const end = (i: number, hasFailed: boolean, value: Packed): void => {
+      const end = (i: number, hasFailed: boolean, value: EncodedValue): void => {
         answers[i] = { hasFailed, value };
         left -= 1;
         if (left === 0) resolve(answers);
@@ -179,15 +186,15 @@ export class Forwarder {
           resolve: (result) => end(i, false, this.#valueOf(task, result)),
           reject: (error) => {
             onFailure(error);
-            end(i, true, refusalRecord(this.#errorForAsker(error)));
+            end(i, true, encodeRefusal(this.#errorForAsker(error)));
           },
         });
       });
     });
   }
 
-  #valueOf({ kind }: CallTask | RemoteTask, result: unknown): Packed {
-    if (kind !== "call") return pack(result, "the result of a task");
-    return this.#isOnlyShard ? null : (result as Packed);
+  #valueOf({ kind }: CallTask | RemoteTask, result: unknown): EncodedValue {
+    if (kind !== "call") return encodeValue(result, "the result of a task");
+    return this.#isOnlyShard ? null : (result as EncodedValue);
   }
 }

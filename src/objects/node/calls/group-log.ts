@@ -1,7 +1,7 @@
 // The log of one Paxos group of objects, as its member writes to it.
 import { sleep } from "../../../base/wait.js";
 import type { Replica } from "../../../library/replica/replica.js";
-import { encodeOperation, MARK } from "../../machine/log-format.js";
+import { encodeOperation, MARK } from "../../machine/formats/log.js";
 import type { Operation } from "../../machine/operations.js";
 import type { LogCommand, LogQuery } from "../../object-machine.js";
 

@@ -2,9 +2,9 @@
 // be the leader's, so it needs the right shape of state and a time limit. The runs of one turn share that.
 import type { Clock } from "../../../base/clock.js";
 import type { Rerun } from "../../machine/batch.js";
+import type { EncodedValue } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";
 import type { Objects } from "../../machine/objects.js";
-import type { Packed } from "../../machine/outcomes.js";
 import { originalOf } from "../../machine/run/classes.js";
 import type { Invocation } from "../../machine/run/commands.js";
 import type { Original } from "../../machine/tasks.js";
@@ -34,7 +34,7 @@ export class Reruns {
   }
 
   /** Call this within `onEnding`. `settle` gets null if the caller must do with the plain form. */
-  add(invocation: Invocation, rerun: Rerun, outcome: Packed, settle: Waiting["settle"]): void {
+  add(invocation: Invocation, rerun: Rerun, outcome: EncodedValue, settle: Waiting["settle"]): void {
     const objects = this.#objects;
     const type = typeIn(invocation.id);
     const name = `${type} ${invocation.command}`;

@@ -5,29 +5,29 @@ import { pause } from "../../../library/api/waiting.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
 import { isBusy, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
+import { decodeValue, type EncodedValue, encodeRefusal } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";
 import type { Objects } from "../../machine/objects.js";
-import { type Packed, refusalRecord, unpack } from "../../machine/outcomes.js";
-import type { Question } from "../../machine/reading.js";
+import type { Query } from "../../machine/reading.js";
 import { revived } from "../../machine/revived.js";
-import { packAnswer } from "../../machine/run/classes.js";
+import { encodeAnswer } from "../../machine/run/classes.js";
 import type { ObjectReplica } from "../calls/group-log.js";
 
 const RETRY_MS = 50;
 
 /** In a deploy, another node may have a query that this one lacks. */
-export function checkQuery({ types }: Objects, { id, query }: Omit<Question, "argument">): void {
+export function checkQuery({ types }: Objects, { id, query }: Omit<Query, "argument">): void {
   if (types.get(typeIn(id))?.queries.get(query) === undefined)
     throw new Unavailable(`the program there has no query ${query} of ${typeIn(id)}`);
 }
 
 export function answerForwardedQueries(replica: ObjectReplica, objects: Objects): void {
-  const answer = async (question: Question): Promise<Packed> => {
-    checkQuery(objects, question);
-    return packAnswer(await replica.read({ answer: question }));
+  const answer = async (query: Query): Promise<EncodedValue> => {
+    checkQuery(objects, query);
+    return encodeAnswer(await replica.read({ answer: query }));
   };
   replica.answerQuestions(async (bytes) => {
-    const outcome = await answer(stateIn(bytes) as Question).catch(refusalRecord);
+    const outcome = await answer(stateIn(bytes) as Query).catch(encodeRefusal);
     // The asker is to try the next leader.
     replica.checkOpen();
     return stateBytes({ outcome });
@@ -37,18 +37,18 @@ export function answerForwardedQueries(replica: ObjectReplica, objects: Objects)
 /** Tries until `requestTimeoutMs` has passed. */
 export async function forwardQuery(
   replica: ObjectReplica,
-  question: Question,
+  query: Query,
   signal?: CancelSignal,
 ): Promise<unknown> {
   const deadline = replica.clock.now() + replica.options.requestTimeoutMs;
-  const bytes = stateBytes(question);
+  const bytes = stateBytes(query);
   for (;;) {
     try {
       const answer = await replica.askLeader(bytes, {
         topic: Topic.objectQueries,
         ...(signal && { signal }),
       });
-      return unpack((stateIn(answer) as { outcome: Packed }).outcome, revived);
+      return decodeValue((stateIn(answer) as { outcome: EncodedValue }).outcome, revived);
     } catch (error) {
       if (!isBusy(error) || !replica.isOpen || signal?.aborted || replica.clock.now() >= deadline)
         throw error;

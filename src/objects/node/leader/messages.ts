@@ -74,11 +74,11 @@ export async function watchFullInboxes(group: Group, cluster: Cluster, term: Pla
     await waitUntil(replica, () => objects.fullInboxes.size > 0, { signal: term });
     await pause(replica, FULL_INBOX_MS, term);
     const ids = term.aborted ? [] : [...objects.fullInboxes.keys()];
-    const questions = Array.from(new Set(ids.map((id) => shardOf(id, shards))), (target) => {
+    const deliveries = Array.from(new Set(ids.map((id) => shardOf(id, shards))), (target) => {
       const receivers = ids.filter((id) => shardOf(id, shards) === target);
       const parcel: Parcel = { channel: channelOf(shard, target), first: 0, records: [], receivers };
       return deliver(group, cluster, parcel).catch((error: unknown) => backOff(group, error, term));
     });
-    await Promise.all(questions);
+    await Promise.all(deliveries);
   }
 }

@@ -7,7 +7,7 @@ import type { Clock } from "../../../base/clock.js";
 import { messageOf } from "../../../base/thrown.js";
 import { Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
-import { refusalIn, unpack } from "../../machine/outcomes.js";
+import { decodeRefusal, decodeValue } from "../../machine/formats/value.js";
 import { revived } from "../../machine/revived.js";
 import type { BackupRequest, HubPort, ReplyMessage, Request, RouterPort } from "../mesh/messages.js";
 import type { CopyReport, NodeId } from "../mesh/reports.js";
@@ -122,9 +122,9 @@ export class CopyStreams implements RouterPort {
     if (this.#isIntact(opened)) this.#send(opened, request);
     await this.until(() => replied() !== null || !this.#isIntact(opened), VALUE_MS);
     const reply = replied();
-    if (reply?.verdict === "done") return unpack(reply.value);
+    if (reply?.verdict === "done") return decodeValue(reply.value);
     if (reply?.verdict === "failed")
-      throw new ShardNotSaved(shard, revived(refusalIn(reply.value as Uint8Array)));
+      throw new ShardNotSaved(shard, revived(decodeRefusal(reply.value as Uint8Array)));
     const reason = reply === null ? "its copy has stopped answering" : String(reply.value);
     throw new ShardNotSaved(shard, new Unavailable(`node ${node}: ${reason}`));
   }

@@ -4,10 +4,10 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { sleep } from "../../../base/wait.js";
 import { Unavailable } from "../../../library/replica/calls/errors.js";
-import { pieceIn } from "../mesh/message-format.js";
+import { decodePiece } from "../mesh/message-format.js";
 import type { BackupRequest } from "../mesh/messages.js";
 import type { CopyReport } from "../mesh/reports.js";
-import { bestFirst, whyUnreachable } from "../routing/route.js";
+import { bestFirst, whyUnreachable } from "../routing/to-shard.js";
 import { type CopyStream, type CopyStreams, ShardNotSaved } from "./copy-streams.js";
 
 const MOST_ATTEMPTS = 12;
@@ -23,7 +23,7 @@ export function fetchedPath(folder: string, shard: number): string {
 export async function download(stream: CopyStream, first: unknown, folder: string): Promise<void> {
   const path = fetchedPath(folder, stream.copy.shard);
   for (let value = first; ; value = await stream.next()) {
-    const { offset, total, bytes } = pieceIn(value);
+    const { offset, total, bytes } = decodePiece(value);
     await writeFile(path, bytes, { flag: offset === 0 ? "w" : "a" });
     if (offset + bytes.length === total) return;
   }

@@ -26,7 +26,7 @@ import {
   RECEIPT_PREFIX,
   type Receipt,
 } from "../../store/message-records.js";
-import { effectIn, objectOfResult } from "../../store/records.js";
+import { decodeEffect, objectOfResult } from "../../store/records.js";
 import { ObjectStore } from "../../store/store.js";
 import type { Row, Table } from "../../store/table.js";
 
@@ -38,7 +38,7 @@ const TURN_MS = 5;
 const OWNERS = {
   objects: ({ id }: Row): string => id,
   results: ({ id }: Row): string => objectOfResult(id),
-  effects: ({ record }: Row): string => effectIn(record).object,
+  effects: ({ record }: Row): string => decodeEffect(record).object,
   inboxes: ({ id }: Row): string => id,
   messages: ({ id }: Row): string => queueIn(id),
   notes: ({ record }: Row): string => (stateIn(record) as Failure | DeadLetter | Pin).object,

@@ -10,7 +10,7 @@ import { Unavailable } from "../../../index.js";
 import { createNode } from "../../index.js";
 import { idOf, shardOf } from "../../machine/ids.js";
 import { cart, clusterOf } from "../../objects-for-tests.js";
-import { pieceFields } from "../mesh/message-format.js";
+import { encodePiece } from "../mesh/message-format.js";
 import { type CopyReport, idleReport } from "../mesh/reports.js";
 import * as program from "../threads/module-for-tests.js";
 import { type CopyStreams, ShardNotSaved } from "./copy-streams.js";
@@ -77,7 +77,7 @@ test("one shard accepts the option too, and wrong options are refused", async (t
 /** A shard without a leader, whose copy on node n has the state of `slots[n]`. Its snapshot is the node's number. */
 function survivors(slots: readonly number[], failing: readonly number[], told: string[] = []): CopyStreams {
   const open = (copy: CopyReport) => {
-    const values = [slots[copy.node], pieceFields({ offset: 0, total: 1, bytes: Uint8Array.of(copy.node) })];
+    const values = [slots[copy.node], encodePiece({ offset: 0, total: 1, bytes: Uint8Array.of(copy.node) })];
     const next = async (): Promise<unknown> => {
       if (values.length === 1 && failing.includes(copy.node))
         throw new ShardNotSaved(0, new Unavailable("it is gone"));

@@ -6,7 +6,7 @@ import { Unavailable } from "../../../library/replica/calls/errors.js";
 import type { StateSnapshot } from "../../../library/replica/status.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import type { Group } from "../../node/group.js";
-import { pieceFields } from "../mesh/message-format.js";
+import { encodePiece } from "../mesh/message-format.js";
 import type { BackupRequest } from "../mesh/messages.js";
 
 type Values = AsyncGenerator<unknown, void, void>;
@@ -72,7 +72,7 @@ async function* piecesOf(replica: ObjectReplica, snapshot: StateSnapshot): Value
   let offset = 0;
   try {
     for await (const piece of snapshot.pieces) {
-      yield pieceFields({ offset, total: snapshot.bytes, bytes: piece });
+      yield encodePiece({ offset, total: snapshot.bytes, bytes: piece });
       offset += piece.length;
     }
   } finally {

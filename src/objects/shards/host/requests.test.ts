@@ -5,7 +5,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { ManualClock } from "../../../../test/support/wal-life.js";
 import { NoSpace } from "../../../index.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
-import type { Asker } from "../../node/calls/batch-maker.js";
+import type { Asker } from "../../node/leader/batch-maker.js";
 import type { ReplyMessage, Verdict } from "../mesh/messages.js";
 import { Requests } from "./requests.js";
 

@@ -10,16 +10,16 @@ import {
   Overloaded,
   Unavailable,
 } from "../../../library/replica/calls/errors.js";
+import { decodeValue, type EncodedValue, encodeRefusal, memoryFor } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";
 import { mayPass } from "../../machine/missing-command.js";
-import { type Packed, packedBytes, refusalRecord, unpack } from "../../machine/outcomes.js";
-import type { Question } from "../../machine/reading.js";
-import { packAnswer } from "../../machine/run/classes.js";
+import type { Query } from "../../machine/reading.js";
+import { encodeAnswer } from "../../machine/run/classes.js";
 import type { CallTask, ForgetType, RemoteTask } from "../../machine/tasks.js";
 import type { Inspection } from "../../node/backend.js";
-import type { Asker } from "../../node/calls/batch-maker.js";
 import { checkQuery } from "../../node/deploys/forwarded-queries.js";
 import { releasesUnknown } from "../../node/group.js";
+import type { Asker } from "../../node/leader/batch-maker.js";
 import type {
   HubPort,
   QueryRequest,
@@ -74,14 +74,14 @@ export class Requests {
       this.#end(from, number);
       return;
     }
-    const bytes = request.kind === "call" ? packedBytes(request.argument) : 0;
+    const bytes = request.kind === "call" ? memoryFor(request.argument) : 0;
     const isOverloaded = bytes > 0 && this.#freeBytes <= 0;
-    const reply = (verdict: Verdict, value: Packed): void => {
+    const reply = (verdict: Verdict, value: EncodedValue): void => {
       this.#freeBytes += bytes;
       this.#hub.send(from, { kind: "reply", shard, number, verdict, value });
     };
     const asker: Asker = {
-      resolve: (value) => reply("done", value as Packed),
+      resolve: (value) => reply("done", value as EncodedValue),
       reject: (error) => {
         this.#end(from, number);
         void replyWithError(error, copy, reply);
@@ -94,7 +94,7 @@ export class Requests {
       if (isOverloaded)
         throw new Overloaded(`too many commands are waiting for shard ${shard}: try again later`);
       if (request.kind === "call") call(request, copy, asker);
-      else this.#run(from, number, request, copy).then(packAnswer).then(asker.resolve, asker.reject);
+      else this.#run(from, number, request, copy).then(encodeAnswer).then(asker.resolve, asker.reject);
     } catch (error) {
       asker.reject(error);
     }
@@ -108,16 +108,16 @@ export class Requests {
   ): Promise<unknown> {
     switch (request.kind) {
       case "task":
-        return copy.group.attempt(unpack(request.task) as RemoteTask | ForgetType);
+        return copy.group.attempt(decodeValue(request.task) as RemoteTask | ForgetType);
       case "inspect":
-        return copy.group.read(unpack(request.query) as Inspection, request.freshness);
+        return copy.group.read(decodeValue(request.query) as Inspection, request.freshness);
       case "query":
-        return copy.group.read({ answer: questionIn(request, copy) }, request.freshness);
+        return copy.group.read({ answer: decodeQuery(request, copy) }, request.freshness);
       case "ids":
         return copy.group.read({ ids: request.page }, request.freshness);
       case "watch": {
         const stop = new AbortController();
-        const values = copy.watches.answers(questionIn(request, copy), {
+        const values = copy.watches.answers(decodeQuery(request, copy), {
           ...request.options,
           signal: stop.signal,
         });
@@ -171,16 +171,16 @@ function call(task: CallTask, { group }: Copy, asker: Asker): void {
 async function replyWithError(
   error: unknown,
   copy: Copy | null,
-  reply: (verdict: Verdict, value: Packed) => void,
+  reply: (verdict: Verdict, value: EncodedValue) => void,
 ): Promise<void> {
   const isFull = error instanceof NoSpace && copy !== null;
   const verdict = await (isFull ? verdictWhenFull(copy) : verdictOf(error, copy));
-  reply(verdict, verdict === "failed" ? refusalRecord(error) : messageOf(error));
+  reply(verdict, verdict === "failed" ? encodeRefusal(error) : messageOf(error));
 }
 
-function questionIn({ id, query, argument }: QueryRequest | WatchRequest, { group }: Copy): Question {
+function decodeQuery({ id, query, argument }: QueryRequest | WatchRequest, { group }: Copy): Query {
   checkQuery(group.objects, { id, query });
-  return { id, query, argument: unpack(argument) };
+  return { id, query, argument: decodeValue(argument) };
 }
 
 function verdictOf(error: unknown, copy: Copy | null): Verdict {

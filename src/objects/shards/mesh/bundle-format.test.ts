@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { decodeBundle, encodeBundle } from "./bundle-format.js";
-import { type MessageFields, messageFields, messageIn } from "./message-format.js";
+import { decodeMessage, encodeMessage, type MessageFields } from "./message-format.js";
 import type { Message, Request } from "./messages.js";
 
 const bytes = Uint8Array.of(1, 2, 3);
@@ -49,8 +49,8 @@ const SAMPLES: [Message, MessageFields][] = [
 
 test("every message has its released fields", () => {
   for (const [message, fields] of SAMPLES) {
-    assert.deepEqual(messageFields(message), fields);
-    assert.deepEqual(messageIn(fields), message);
+    assert.deepEqual(encodeMessage(message), fields);
+    assert.deepEqual(decodeMessage(fields), message);
   }
 });
 
@@ -71,6 +71,6 @@ test("a bundle keeps its header and its messages, and one that is cut short is r
 });
 
 test("what a later release adds is ignored, or answered as unsupported", () => {
-  assert.equal(messageIn(["gossip", 1] as never), null);
-  assert.deepEqual(messageIn(["ask", 1, 8, ["teleport"]] as never), request({ kind: "unsupported" }));
+  assert.equal(decodeMessage(["gossip", 1] as never), null);
+  assert.deepEqual(decodeMessage(["ask", 1, 8, ["teleport"]] as never), request({ kind: "unsupported" }));
 });

@@ -2,8 +2,8 @@
 // ones. Each of those begins with a byte: the shard of a frame, or a higher number for a call or a reply.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { readCall, readPacked, writeCall, writePacked } from "../../machine/call-format.js";
-import { type MessageFields, messageFields, messageIn, VERDICTS } from "./message-format.js";
+import { readCall, readValue, writeCall, writeValue } from "../../machine/formats/call.js";
+import { decodeMessage, encodeMessage, type MessageFields, VERDICTS } from "./message-format.js";
 import type { Message } from "./messages.js";
 
 const CALL = 0xfe;
@@ -29,7 +29,7 @@ export function encodeBundle({ epoch, position, size, acknowledged, messages }: 
   writer.varint(size);
   writer.varint(acknowledged);
   const rare = messages.filter((message) => !isFrequent(message));
-  writer.bytes(rare.length === 0 ? NOTHING : stateBytes(rare.map(messageFields)));
+  writer.bytes(rare.length === 0 ? NOTHING : stateBytes(rare.map(encodeMessage)));
   for (const message of messages) if (isFrequent(message)) writeFrequent(writer, message);
   return writer.take();
 }
@@ -50,7 +50,7 @@ function writeFrequent(writer: ByteWriter, message: Message): void {
     writer.u8(message.shard);
     writer.u53(message.number);
     writer.u8(VERDICTS.indexOf(message.verdict));
-    writePacked(writer, message.value);
+    writeValue(writer, message.value);
   } else if (message.kind === "request" && message.request.kind === "call") {
     writer.u8(CALL);
     writer.u8(message.shard);
@@ -77,7 +77,7 @@ function readFrequent(reader: ByteReader, isBulk: boolean): Message {
     shard: reader.u8(),
     number: reader.u53(),
     verdict: VERDICTS[reader.u8()] ?? "unknown",
-    value: readPacked(reader),
+    value: readValue(reader),
   };
 }
 
@@ -91,7 +91,7 @@ export function decodeBundle(bytes: Uint8Array): Bundle {
   const values = reader.bytes();
   const messages: Message[] = [];
   for (const fields of values.length === 0 ? [] : (stateIn(values) as MessageFields[])) {
-    const message = messageIn(fields);
+    const message = decodeMessage(fields);
     if (message !== null) messages.push(message);
   }
   while (!reader.atEnd && !reader.failed) messages.push(readFrequent(reader, size === 0));

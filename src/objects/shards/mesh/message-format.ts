@@ -2,7 +2,7 @@
 // of names; only this file and `bundle-format.ts` know these positions.
 import { unreachable } from "../../../base/assert.js";
 import type { Ticket } from "../../machine/call-sessions.js";
-import type { Packed } from "../../machine/outcomes.js";
+import type { EncodedValue } from "../../machine/formats/value.js";
 import type { Freshness, Message, Request, SnapshotPiece, Verdict, WatchRequest } from "./messages.js";
 import type { NodeReport } from "./reports.js";
 
@@ -13,15 +13,21 @@ type RequestFields =
       kind: "call",
       id: string,
       command: string,
-      argument: Packed,
+      argument: EncodedValue,
       once: string,
       ticket: TicketFields,
       isRetry?: true,
     ]
-  | readonly [kind: "task", task: Packed]
-  | readonly [kind: "inspect", query: Packed, freshness: Freshness]
-  | readonly [kind: "query", id: string, query: string, argument: Packed, freshness: Freshness]
-  | readonly [kind: "watch", id: string, query: string, argument: Packed, options: WatchRequest["options"]]
+  | readonly [kind: "task", task: EncodedValue]
+  | readonly [kind: "inspect", query: EncodedValue, freshness: Freshness]
+  | readonly [kind: "query", id: string, query: string, argument: EncodedValue, freshness: Freshness]
+  | readonly [
+      kind: "watch",
+      id: string,
+      query: string,
+      argument: EncodedValue,
+      options: WatchRequest["options"],
+    ]
   | readonly [kind: "ids", prefix: string, after: string, limit: number, freshness: Freshness]
   | readonly [kind: "instant", holdMs: number]
   | readonly [kind: "snapshot" | "salvage" | "next" | "end" | "unsupported"];
@@ -29,7 +35,7 @@ type RequestFields =
 export type MessageFields =
   | readonly [kind: "frame" | "bulk", shard: number, fromRun: number, toRun: number, bytes: Uint8Array]
   | readonly [kind: "ask", shard: number, number: number, request: RequestFields]
-  | readonly [kind: "reply", shard: number, number: number, verdict: number, value: Packed]
+  | readonly [kind: "reply", shard: number, number: number, verdict: number, value: EncodedValue]
   | readonly [kind: "report", report: NodeReport];
 
 type PieceFields = readonly [offset: number, total: number, bytes: Uint8Array];
@@ -37,7 +43,7 @@ type PieceFields = readonly [offset: number, total: number, bytes: Uint8Array];
 /** By their numbers. */
 export const VERDICTS: readonly Verdict[] = ["done", "failed", "retry", "unknown"];
 
-export function messageFields(message: Message): MessageFields {
+export function encodeMessage(message: Message): MessageFields {
   switch (message.kind) {
     case "frame":
       return [
@@ -48,7 +54,7 @@ export function messageFields(message: Message): MessageFields {
         message.bytes,
       ];
     case "request":
-      return ["ask", message.shard, message.number, requestFields(message.request)];
+      return ["ask", message.shard, message.number, encodeRequest(message.request)];
     case "reply":
       return ["reply", message.shard, message.number, VERDICTS.indexOf(message.verdict), message.value];
     case "report":
@@ -59,7 +65,7 @@ export function messageFields(message: Message): MessageFields {
 }
 
 /** Null for a kind that a later release has added. */
-export function messageIn(fields: MessageFields): Message | null {
+export function decodeMessage(fields: MessageFields): Message | null {
   switch (fields[0]) {
     case "frame":
     case "bulk": {
@@ -68,7 +74,7 @@ export function messageIn(fields: MessageFields): Message | null {
     }
     case "ask": {
       const [, shard, number, request] = fields;
-      return { kind: "request", shard, number, request: requestIn(request) };
+      return { kind: "request", shard, number, request: decodeRequest(request) };
     }
     case "reply": {
       const [, shard, number, verdict, value] = fields;
@@ -83,7 +89,7 @@ export function messageIn(fields: MessageFields): Message | null {
   }
 }
 
-function requestFields(request: Request): RequestFields {
+function encodeRequest(request: Request): RequestFields {
   switch (request.kind) {
     case "call": {
       const { id, command, argument, once, ticket, isRetry } = request;
@@ -107,7 +113,7 @@ function requestFields(request: Request): RequestFields {
   }
 }
 
-function requestIn(fields: RequestFields): Request {
+function decodeRequest(fields: RequestFields): Request {
   switch (fields[0]) {
     case "call": {
       const [kind, id, command, argument, once, ticket, isRetry = false] = fields;
@@ -155,11 +161,11 @@ function decodeTicket([node, incarnation, number, settled]: TicketFields): Ticke
   return { node, incarnation, number, settled };
 }
 
-export function pieceFields({ offset, total, bytes }: SnapshotPiece): PieceFields {
+export function encodePiece({ offset, total, bytes }: SnapshotPiece): PieceFields {
   return [offset, total, bytes];
 }
 
-export function pieceIn(value: unknown): SnapshotPiece {
+export function decodePiece(value: unknown): SnapshotPiece {
   const [offset, total, bytes] = value as PieceFields;
   return { offset, total, bytes };
 }

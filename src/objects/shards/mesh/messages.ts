@@ -3,7 +3,7 @@
 import type { WatchOptions } from "../../../library/api/watch.js";
 import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
 import type { ReplicaEvents } from "../../../library/replica/status.js";
-import type { Packed } from "../../machine/outcomes.js";
+import type { EncodedValue } from "../../machine/formats/value.js";
 import type { Page } from "../../machine/reading.js";
 import type { CallTask } from "../../machine/tasks.js";
 import type { CopyReport, NodeId, NodeReport } from "./reports.js";
@@ -15,7 +15,7 @@ export interface QueryRequest {
   readonly kind: "query";
   readonly id: string;
   readonly query: string;
-  readonly argument: Packed;
+  readonly argument: EncodedValue;
   readonly freshness: Freshness;
 }
 
@@ -24,7 +24,7 @@ export interface WatchRequest {
   readonly kind: "watch";
   readonly id: string;
   readonly query: string;
-  readonly argument: Packed;
+  readonly argument: EncodedValue;
   readonly options: Omit<WatchOptions, "signal">;
 }
 
@@ -39,9 +39,9 @@ export type BackupRequest =
 
 export type Request =
   | CallTask
-  /** A packed `RemoteTask`, and a packed `Inspection`. */
-  | { readonly kind: "task"; readonly task: Packed }
-  | { readonly kind: "inspect"; readonly query: Packed; readonly freshness: Freshness }
+  /** An encoded `RemoteTask`, and an encoded `Inspection`. */
+  | { readonly kind: "task"; readonly task: EncodedValue }
+  | { readonly kind: "inspect"; readonly query: EncodedValue; readonly freshness: Freshness }
   | QueryRequest
   | WatchRequest
   | { readonly kind: "ids"; readonly page: Page; readonly freshness: Freshness }
@@ -76,7 +76,7 @@ export interface ReplyMessage {
   readonly shard: number;
   readonly number: number;
   readonly verdict: Verdict;
-  readonly value: Packed;
+  readonly value: EncodedValue;
 }
 
 /** A message of the Paxos protocol, from one run of a copy to another. */

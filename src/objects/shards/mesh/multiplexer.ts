@@ -4,7 +4,7 @@
 import { assert } from "../../../base/assert.js";
 import type { Identity, Network, Tunnel } from "../../../library/replica/ports.js";
 import type { BundleMessage } from "../../../library/wire/peer-message.js";
-import { packedBytes } from "../../machine/outcomes.js";
+import { memoryFor } from "../../machine/formats/value.js";
 import { type Bundle, decodeBundle, encodeBundle } from "./bundle-format.js";
 import type { Message, ReplyMessage, RequestMessage } from "./messages.js";
 import type { NodeId } from "./reports.js";
@@ -169,6 +169,6 @@ export class Multiplexer implements Tunnel {
 }
 
 function sizeOf(message: RequestMessage | ReplyMessage): number {
-  if (message.kind === "reply") return packedBytes(message.value);
-  return packedBytes("argument" in message.request ? message.request.argument : undefined);
+  if (message.kind === "reply") return memoryFor(message.value);
+  return memoryFor("argument" in message.request ? message.request.argument : undefined);
 }

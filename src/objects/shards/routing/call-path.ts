@@ -14,14 +14,14 @@
 import type { CancelSignal } from "../../../base/cancel.js";
 import { MAX_COMMAND_BYTES } from "../../../library/replica/calls/command-limit.js";
 import { CommandTooLarge } from "../../../library/replica/calls/errors.js";
+import { decodeValue, encodeValue, memoryFor } from "../../machine/formats/value.js";
 import { shardOf } from "../../machine/ids.js";
 import type { Call } from "../../machine/operations.js";
-import { pack, packedBytes, unpack } from "../../machine/outcomes.js";
 import { refused } from "../../machine/revived.js";
 import type { CallTask } from "../../machine/tasks.js";
 import { TicketCounter } from "../../node/calls/tickets.js";
 import { entryFor, type FormedView } from "../mesh/view.js";
-import type { Route } from "./route.js";
+import type { Route } from "./to-shard.js";
 
 /** Limits the memory for the requests that wait. */
 export interface Admission {
@@ -43,8 +43,8 @@ export class CallPath {
   async call(view: FormedView, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
     // `once` guards the program's own retries, and the ticket those of the route.
     const { id, command, once } = call;
-    const argument = pack(call.argument, "the argument of a command");
-    const bytes = packedBytes(argument);
+    const argument = encodeValue(call.argument, "the argument of a command");
+    const bytes = memoryFor(argument);
     if (bytes > MAX_COMMAND_BYTES) throw new CommandTooLarge(bytes, MAX_COMMAND_BYTES);
     this.#admission.admit(bytes);
     const { route, tickets } = entryFor(this.#shards, shardOf(id, this.#shards.length));
@@ -61,7 +61,7 @@ export class CallPath {
         caller: null,
       };
       const outcome = await route.request(request, { signal });
-      return unpack(outcome, refused);
+      return decodeValue(outcome, refused);
     } finally {
       tickets.close(ticket);
       this.#admission.release(bytes);

@@ -9,10 +9,10 @@ import type { ReadOptions } from "../../../library/replica/calls/call-options.js
 import { Closed, Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
 import { isInForce } from "../../machine/catalog.js";
+import { decodeValue, type EncodedValue, encodeValue, memoryFor } from "../../machine/formats/value.js";
 import { shardOf } from "../../machine/ids.js";
 import type { Call } from "../../machine/operations.js";
-import { type Packed, pack, packedBytes, unpack } from "../../machine/outcomes.js";
-import type { Page, Question } from "../../machine/reading.js";
+import type { Page, Query } from "../../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../../machine/tasks.js";
 import type { Backend, Inspection } from "../../node/backend.js";
 import { notInForce, releasesUnknown } from "../../node/group.js";
@@ -22,7 +22,7 @@ import type { NodeId } from "../mesh/reports.js";
 import { entryFor, type FormedView, NO_VIEW, type View } from "../mesh/view.js";
 import { type Admission, CallPath } from "./call-path.js";
 import { merged } from "./merged.js";
-import { Route, type RouteOptions, type Stream } from "./route.js";
+import { Route, type RouteOptions, type Stream } from "./to-shard.js";
 
 /** The memory for the pending calls and reads of all shards. */
 const WAITING_BYTES = 24 << 20;
@@ -121,8 +121,8 @@ export class Router implements RouterPort, Backend, Admission {
     if (!this.isOpen) this.waiters.wake();
   }
 
-  async read({ id, query, argument: given }: Question, options?: ReadOptions): Promise<unknown> {
-    const argument = pack(given, ARGUMENT);
+  async read({ id, query, argument: given }: Query, options?: ReadOptions): Promise<unknown> {
+    const argument = encodeValue(given, ARGUMENT);
     const requestWith = (freshness: Freshness): Request => ({
       kind: "query",
       id,
@@ -144,7 +144,7 @@ export class Router implements RouterPort, Backend, Admission {
   }
 
   inspect(shard: number, inspection: Inspection, options?: ReadOptions): Promise<unknown> {
-    const query = pack(inspection, ARGUMENT);
+    const query = encodeValue(inspection, ARGUMENT);
     const requestWith = (freshness: Freshness): Request => ({ kind: "inspect", query, freshness });
     return this.#read(entryFor(this.routes, shard), requestWith, query, options);
   }
@@ -153,8 +153,8 @@ export class Router implements RouterPort, Backend, Admission {
   async perform(shard: number, task: RemoteTask | ForgetType): Promise<unknown> {
     await this.#untilFormed(undefined);
     this.checkOpen();
-    return unpack(
-      await entryFor(this.routes, shard).request({ kind: "task", task: pack(task, "a task") }, {}),
+    return decodeValue(
+      await entryFor(this.routes, shard).request({ kind: "task", task: encodeValue(task, "a task") }, {}),
     );
   }
 
@@ -175,7 +175,7 @@ export class Router implements RouterPort, Backend, Admission {
   async #read(
     route: Route,
     requestWith: (freshness: Freshness) => Request,
-    argument: Packed,
+    argument: EncodedValue,
     { signal, local, maxAgeMs }: ReadOptions = {},
   ): Promise<unknown> {
     checkSignal(signal);
@@ -183,10 +183,10 @@ export class Router implements RouterPort, Backend, Admission {
       throw new TypeError("maxAgeMs must be a number of milliseconds");
     if (!this.#isFormed) await this.#untilFormed(signal);
     const freshness = { ...(local === true && { local }), ...(maxAgeMs !== undefined && { maxAgeMs }) };
-    const bytes = packedBytes(argument);
+    const bytes = memoryFor(argument);
     this.admit(bytes);
     try {
-      return unpack(
+      return decodeValue(
         await route.request(requestWith(freshness), {
           signal,
           mayBeStale: local === true || maxAgeMs !== undefined,
@@ -199,10 +199,10 @@ export class Router implements RouterPort, Backend, Admission {
 
   /** Wherever a watch is opened, its first answer is linearizable. So it never goes back in time when it moves. */
   async *answers(
-    { id, query, argument }: Question,
+    { id, query, argument }: Query,
     { signal, ...options }: WatchOptions,
   ): AsyncGenerator<unknown> {
-    const request: Request = { kind: "watch", id, query, argument: pack(argument, ARGUMENT), options };
+    const request: Request = { kind: "watch", id, query, argument: encodeValue(argument, ARGUMENT), options };
     const route = this.#routeTo(id);
     const stream: Stream = { opened: null };
     let last: { readonly answer: unknown } | null = null;
@@ -213,10 +213,10 @@ export class Router implements RouterPort, Backend, Admission {
           await waitUntil(this, () => this.view.refusal === undefined, { signal });
         const answer = await route.request(request, { signal, stream });
         if (options.distinct === true) {
-          if (last !== null && differingPaths(last.answer, unpack(answer), 1).length === 0) continue;
-          last = { answer: unpack(answer) };
+          if (last !== null && differingPaths(last.answer, decodeValue(answer), 1).length === 0) continue;
+          last = { answer: decodeValue(answer) };
         }
-        yield unpack(answer);
+        yield decodeValue(answer);
       }
     } catch (error) {
       if (this.isOpen) throw error;

@@ -3,22 +3,22 @@
 import { untilCanceled } from "../../../base/cancel.js";
 import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
 import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
-import { type Packed, pack, unpack } from "../../machine/outcomes.js";
+import { decodeValue, type EncodedValue, encodeValue } from "../../machine/formats/value.js";
 import type { Cluster } from "../../node/backend.js";
 import type { ThreadPort } from "./thread-port.js";
 
 type Method = Exclude<keyof Cluster, "shards">;
 
 export interface RouterForHost {
-  /** Both ways the values are packed, because a structured clone would turn a `Buffer` into other bytes. */
-  use(method: Method, values: Packed): Promise<Packed>;
+  /** Both ways the values are encoded, because a structured clone would turn a `Buffer` into other bytes. */
+  use(method: Method, values: EncodedValue): Promise<EncodedValue>;
 }
 
 export function routerForHost(cluster: Cluster): RouterForHost {
   return {
     async use(method, values) {
-      const result: unknown = await Reflect.apply(cluster[method], cluster, unpack(values) as unknown[]);
-      return pack(result, "a result");
+      const result: unknown = await Reflect.apply(cluster[method], cluster, decodeValue(values) as unknown[]);
+      return encodeValue(result, "a result");
     },
   };
 }
@@ -28,7 +28,7 @@ export function clusterBehind(
   shards: number,
 ): Cluster {
   const use = async (method: Method, ...values: unknown[]): Promise<unknown> =>
-    unpack(await router.ask("use", method, pack(values, "an argument")));
+    decodeValue(await router.ask("use", method, encodeValue(values, "an argument")));
   // A signal cannot cross threads, so it only ends the wait.
   const read = (
     method: Method,
@@ -47,7 +47,7 @@ export function clusterBehind(
         ? untilCanceled(result, signal, () => new OutcomeUnknown("aborted after the command was sent"))
         : result;
     },
-    read: (question, options) => read("read", [question], options),
+    read: (query, options) => read("read", [query], options),
     inspect: (shard, inspection, options) => read("inspect", [shard, inspection], options),
     perform: (shard, task) => use("perform", shard, task),
   };

@@ -1,5 +1,5 @@
 // Errors between threads. A structured clone would lose their class and `code`, and can fail on what a program throws.
-import { refusalIn, refusalRecord } from "../../machine/outcomes.js";
+import { decodeRefusal, encodeRefusal } from "../../machine/formats/value.js";
 import { revived } from "../../machine/revived.js";
 
 /** Causes can form a cycle. */
@@ -19,7 +19,7 @@ export function sentError(thrown: unknown, causes = MOST_CAUSES): SentError {
   for (let owner = Object(thrown); owner !== null; owner = Object.getPrototypeOf(owner))
     marks.push(...Object.getOwnPropertySymbols(owner).flatMap((mark) => Symbol.keyFor(mark) ?? []));
   return {
-    record: refusalRecord(thrown),
+    record: encodeRefusal(thrown),
     stack: typeof stack === "string" ? stack : undefined,
     marks: marks.filter((mark) => mark.startsWith("synod.")),
     cause: cause === undefined || causes === 0 ? undefined : sentError(cause, causes - 1),
@@ -27,7 +27,7 @@ export function sentError(thrown: unknown, causes = MOST_CAUSES): SentError {
 }
 
 export function errorIn({ record, stack, marks, cause }: SentError): Error {
-  const error = revived(refusalIn(record));
+  const error = revived(decodeRefusal(record));
   for (const mark of marks) Object.defineProperty(error, Symbol.for(mark), { value: true });
   return Object.assign(error, { stack }, cause && { cause: errorIn(cause) });
 }

@@ -1,8 +1,8 @@
 // Calls the functions of another thread, and sends it the messages of the shards.
-// Rule: calls, answers and messages arrive in order, in one batch for each turn.
+// Rule: calls, answers and messages arrive in order, in one delivery for each turn.
 import type { MessagePort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
-import { type MessageFields, messageFields, messageIn } from "../mesh/message-format.js";
+import { decodeMessage, encodeMessage, type MessageFields } from "../mesh/message-format.js";
 import type { ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import { errorIn, type SentError, sentError } from "./sent-error.js";
@@ -22,7 +22,7 @@ type MessageItem = [node: NodeId, fields: MessageFields];
 type Item = ControlItem | MessageItem;
 
 /** Others use the port of a worker too, such as `node --watch` and the modules that the program loads. */
-interface Batch {
+interface Delivery {
   readonly synodItems: readonly Item[];
 }
 
@@ -50,8 +50,8 @@ export class ThreadPort<Own, Other> {
     this.#port = port;
     this.#own = own;
     this.#onMessage = onMessage;
-    port.on("message", (batch: Partial<Batch> | null | undefined) => {
-      for (const item of batch?.synodItems ?? []) if (this.isOpen) this.#receive(item);
+    port.on("message", (delivery: Partial<Delivery> | null | undefined) => {
+      for (const item of delivery?.synodItems ?? []) if (this.isOpen) this.#receive(item);
     });
   }
 
@@ -61,7 +61,7 @@ export class ThreadPort<Own, Other> {
 
   /** `node` is the receiver on the way to the hub, and otherwise the sender. */
   send(node: NodeId, message: ShardMessage): void {
-    this.#post([node, trimmed(messageFields(message))]);
+    this.#post([node, trimmed(encodeMessage(message))]);
   }
 
   /** Calls a function without waiting for it. */
@@ -76,7 +76,7 @@ export class ThreadPort<Own, Other> {
     return new Promise((resolve, reject) => {
       if (!this.isOpen) throw this.#ending;
       this.#lastNumber += 1;
-      // An argument that cannot be cloned must fail this call, and not the whole batch.
+      // An argument that cannot be cloned must fail this call, and not the whole delivery.
       this.#post({ kind: "call", name, values: structuredClone(values), number: this.#lastNumber });
       this.#waiting.set(this.#lastNumber, { resolve, reject });
     });
@@ -92,14 +92,14 @@ export class ThreadPort<Own, Other> {
   #post(item: Item): void {
     if (!this.isOpen) return;
     if (this.#outbox.length === 0)
-      setImmediate(() => this.#port.postMessage({ synodItems: this.#outbox.splice(0) } satisfies Batch));
+      setImmediate(() => this.#port.postMessage({ synodItems: this.#outbox.splice(0) } satisfies Delivery));
     this.#outbox.push(item);
   }
 
   #receive(item: Item): void {
     if (Array.isArray(item)) {
       const [node, fields] = item;
-      const message = messageIn(fields);
+      const message = decodeMessage(fields);
       assert(
         message !== null && message.kind !== "report",
         "threads send each other only messages about a shard",

@@ -1,9 +1,9 @@
-// How a call has ended, as a record: to keep it for a repetition, or to send it to another node. Refusals are kept too:
+// Arguments, results and refusals, encoded to be kept for a repetition or sent to another node. Refusals are kept too:
 // otherwise a delayed first attempt could succeed after the caller was told that the second was refused.
-import { messageOf } from "../../base/thrown.js";
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
-import { StateNotWritable } from "../../library/machine/machine.js";
-import { limitedBytes } from "../store/records.js";
+import { messageOf } from "../../../base/thrown.js";
+import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
+import { StateNotWritable } from "../../../library/machine/machine.js";
+import { encodeLimited } from "../../store/records.js";
 
 const MOST_TEXT = 4096;
 /** About what a waiting call takes in memory, apart from its argument. */
@@ -13,10 +13,10 @@ const CALL_BYTES = 1024;
 type Outcome = readonly [isRefusal: false, result: unknown] | readonly [isRefusal: true, error: object];
 
 /** A record, or else a simple value, which stands for itself and needs no encoding. */
-export type Packed = Uint8Array | string | number | boolean | null | undefined;
+export type EncodedValue = Uint8Array | string | number | boolean | null | undefined;
 
 /** Throws if the result cannot be kept. `what` begins the message. */
-export function resultRecord(result: unknown, what: string, encode = limitedBytes): Uint8Array {
+export function encodeResult(result: unknown, what: string, encode = encodeLimited): Uint8Array {
   try {
     return encode([false, result] satisfies Outcome, what);
   } catch (cause) {
@@ -25,20 +25,25 @@ export function resultRecord(result: unknown, what: string, encode = limitedByte
   }
 }
 
-/** Throws like `resultRecord`, but has no limit by default. */
-export function pack(value: unknown, what: string, encode: typeof limitedBytes = stateBytes): Packed {
+/** Throws like `encodeResult`, but has no limit by default. */
+export function encodeValue(
+  value: unknown,
+  what: string,
+  encode: typeof encodeLimited = stateBytes,
+): EncodedValue {
   if (value === undefined || value === null || typeof value === "number" || typeof value === "boolean")
     return value;
   return typeof value === "string" && value.length <= MOST_TEXT
     ? value
-    : resultRecord(value, `with shards, ${what}`, encode);
+    : encodeResult(value, `with shards, ${what}`, encode);
 }
 
-export function packedBytes(packed: Packed): number {
-  return CALL_BYTES + (typeof packed === "string" || packed instanceof Uint8Array ? packed.length : 0);
+/** Estimates how many bytes a waiting call with this argument or outcome takes. */
+export function memoryFor(encoded: EncodedValue): number {
+  return CALL_BYTES + (typeof encoded === "string" || encoded instanceof Uint8Array ? encoded.length : 0);
 }
 
-export function refusalRecord(thrown: unknown): Uint8Array {
+export function encodeRefusal(thrown: unknown): Uint8Array {
   return stateBytes([true, refusalFields(thrown)] satisfies Outcome);
 }
 
@@ -63,9 +68,9 @@ export function refusalFields(thrown: unknown): ErrorFields {
 }
 
 /** Returns the result, or throws what `wrap` makes of the refusal. */
-export function unpack(packed: Packed, wrap?: (refusal: Error) => Error): unknown {
-  if (!(packed instanceof Uint8Array)) return packed;
-  const [isRefusal, value] = stateIn(packed) as Outcome;
+export function decodeValue(encoded: EncodedValue, wrap?: (refusal: Error) => Error): unknown {
+  if (!(encoded instanceof Uint8Array)) return encoded;
+  const [isRefusal, value] = stateIn(encoded) as Outcome;
   if (!isRefusal) return value;
   const refusal = Object.assign(new Error(), value);
   throw wrap?.(refusal) ?? refusal;
@@ -75,8 +80,8 @@ export function isRefusal(record: Uint8Array): boolean {
   return (stateIn(record) as Outcome)[0];
 }
 
-/** The inverse of `refusalRecord`. */
-export function refusalIn(record: Uint8Array): Error {
+/** The inverse of `encodeRefusal`. */
+export function decodeRefusal(record: Uint8Array): Error {
   const [, fields] = stateIn(record) as Outcome;
   return Object.assign(new Error(), fields);
 }

@@ -2,15 +2,15 @@
 import { StateCorrupt } from "../../../library/machine/machine.js";
 import type { Ending, SlowCommand } from "../../machine/batch.js";
 import type { Draft } from "../../machine/draft.js";
+import { memoryFor } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";
 import type { Objects } from "../../machine/objects.js";
-import { packedBytes } from "../../machine/outcomes.js";
 import { NeedsMoreTime, type TimeLimit } from "../../machine/run/run.js";
 import { argumentOf, type TaskRun } from "../../machine/run/tasks.js";
 import { TaskRandom } from "../../machine/seeds.js";
 import type { Task } from "../../machine/tasks.js";
 import { TookTooLong, within } from "../../machine/time-limit.js";
-import type { ObjectReplica } from "./group-log.js";
+import type { ObjectReplica } from "../calls/group-log.js";
 
 /** A batch ends with whichever of these is reached first. The time lets heartbeats through. */
 export const BATCH = { tasks: 256, bytes: 1 << 20, ms: 5 };
@@ -149,7 +149,7 @@ export class BatchMaker {
     }
     const ending = endings[earlierEndings];
     if (ending !== undefined)
-      this.#endingBytes += packedBytes(ending.outcome) + (ending.rerun?.delta?.length ?? 0);
+      this.#endingBytes += memoryFor(ending.outcome) + (ending.rerun?.delta?.length ?? 0);
     // A pause of the process may have been all that stopped it the first time.
     if (slowName !== null && replica.clock.now() - begun >= this.#shortMs)
       this.slow = { name: slowName, until: now + SUSPICION_MS };

@@ -1,11 +1,11 @@
 // The bytes of a batch in the log, which are a released format. What is rare is in the format of states, with the names
 // of its fields.
-import { assert } from "../../base/assert.js";
-import { ByteReader, ByteWriter } from "../../base/bytes.js";
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
-import type { TableName } from "../store/database.js";
-import type { Batch, Ending, Rerun, SlowCommand, Write } from "./batch.js";
-import { readList, readPacked, readTicket, writeList, writePacked, writeTicket } from "./call-format.js";
+import { assert } from "../../../base/assert.js";
+import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
+import type { TableName } from "../../store/database.js";
+import type { Batch, Ending, Rerun, SlowCommand, Write } from "../batch.js";
+import { readList, readTicket, readValue, writeList, writeTicket, writeValue } from "./call.js";
 
 /** By their numbers. */
 const TABLES: readonly TableName[] = [
@@ -23,10 +23,10 @@ const NO_ROW = 0;
 const RECORD = 1;
 const DELTA = 2;
 
-export function batchBytes(batch: Batch): Uint8Array {
+export function encodeBatch(batch: Batch): Uint8Array {
   const writer = ByteWriter.forShort();
   writer.text(batch.id);
-  writePacked(writer, batch.after);
+  writeValue(writer, batch.after);
   writer.varint(batch.generation);
   writer.u8(Number(batch.isReservation));
   writer.varint(batch.effectCount);
@@ -36,11 +36,11 @@ export function batchBytes(batch: Batch): Uint8Array {
   return writer.take();
 }
 
-export function batchIn(bytes: Uint8Array): Batch {
+export function decodeBatch(bytes: Uint8Array): Batch {
   const reader = new ByteReader(bytes);
   const batch: Batch = {
     id: reader.text(),
-    after: readPacked(reader) as string | null,
+    after: readValue(reader) as string | null,
     generation: reader.varint(),
     isReservation: reader.u8() === 1,
     effectCount: reader.varint(),
@@ -57,7 +57,7 @@ function writeWrite(writer: ByteWriter, { table, id, content }: Write): void {
   writer.text(id);
   writer.u8(content === null ? NO_ROW : content.sumAfterDelta === null ? RECORD : DELTA);
   if (content === null) return;
-  writePacked(writer, content.due);
+  writeValue(writer, content.due);
   writer.bytes(content.bytes);
   if (content.sumAfterDelta !== null) writer.u32(content.sumAfterDelta);
 }
@@ -68,26 +68,26 @@ function readWrite(reader: ByteReader): Write {
   const id = reader.text();
   const form = reader.u8();
   if (form === NO_ROW) return { table, id, content: null };
-  const due = readPacked(reader) as number | null;
+  const due = readValue(reader) as number | null;
   const bytes = reader.copiedBytes();
   return { table, id, content: { due, bytes, sumAfterDelta: form === DELTA ? reader.u32() | 0 : null } };
 }
 
 function writeEnding(writer: ByteWriter, { ticket, outcome, rerun }: Ending): void {
   writeTicket(writer, ticket);
-  writePacked(writer, outcome);
+  writeValue(writer, outcome);
   writeRare(writer, rerun);
 }
 
 function readEnding(reader: ByteReader): Ending {
-  return { ticket: readTicket(reader), outcome: readPacked(reader), rerun: readRare<Rerun>(reader) };
+  return { ticket: readTicket(reader), outcome: readValue(reader), rerun: readRare<Rerun>(reader) };
 }
 
 function writeRare(writer: ByteWriter, value: Rerun | SlowCommand | null): void {
-  writePacked(writer, value && stateBytes(value));
+  writeValue(writer, value && stateBytes(value));
 }
 
 function readRare<Value extends Rerun | SlowCommand>(reader: ByteReader): Value | null {
-  const bytes = readPacked(reader) as Uint8Array | null;
+  const bytes = readValue(reader) as Uint8Array | null;
   return bytes && (stateIn(bytes) as Value);
 }

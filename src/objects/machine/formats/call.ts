@@ -1,11 +1,11 @@
-// The bytes of tickets, of packed values and of calls, in the log and between nodes. They are a released format. Every
+// The bytes of tickets, of encoded values and of calls, in the log and between nodes. They are a released format. Every
 // call takes this way several times, and the format of states would cost it five times as much.
-import type { ByteReader, ByteWriter } from "../../base/bytes.js";
-import type { Ticket } from "./call-sessions.js";
-import type { Packed } from "./outcomes.js";
-import type { CallTask } from "./tasks.js";
+import type { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import type { Ticket } from "../call-sessions.js";
+import type { CallTask } from "../tasks.js";
+import type { EncodedValue } from "./value.js";
 
-// The first byte of a packed value.
+// The first byte of an encoded value.
 const UNDEFINED = 0;
 const NULL = 1;
 const FALSE = 2;
@@ -17,7 +17,7 @@ const RECORD = 7;
 
 const float = new DataView(new ArrayBuffer(8));
 
-export function writePacked(writer: ByteWriter, value: Packed): void {
+export function writeValue(writer: ByteWriter, value: EncodedValue): void {
   if (value === undefined) writer.u8(UNDEFINED);
   else if (value === null) writer.u8(NULL);
   else if (typeof value === "boolean") writer.u8(value ? TRUE : FALSE);
@@ -43,7 +43,7 @@ function writeNumber(writer: ByteWriter, value: number): void {
   writer.u32(float.getUint32(4, true));
 }
 
-export function readPacked(reader: ByteReader): Packed {
+export function readValue(reader: ByteReader): EncodedValue {
   const tag = reader.u8();
   switch (tag) {
     case UNDEFINED:
@@ -91,7 +91,7 @@ export function writeCall(
   writer.text(id);
   writer.text(command);
   writer.text(once);
-  writePacked(writer, argument);
+  writeValue(writer, argument);
   writer.u8(Number(isRetry));
 }
 
@@ -102,7 +102,7 @@ export function readCall(reader: ByteReader): CallTask {
     id: reader.text(),
     command: reader.text(),
     once: reader.text(),
-    argument: readPacked(reader),
+    argument: readValue(reader),
     isRetry: reader.u8() === 1,
     caller: null,
   };

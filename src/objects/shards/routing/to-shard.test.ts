@@ -3,10 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../../test/support/wal-life.js";
 import { NoSpace } from "../../../index.js";
-import { refusalRecord } from "../../machine/outcomes.js";
+import { encodeRefusal } from "../../machine/formats/value.js";
 import type { Verdict } from "../mesh/messages.js";
 import { NO_VIEW, type View } from "../mesh/view.js";
-import { Route } from "./route.js";
+import { Route } from "./to-shard.js";
 
 /** Node 2 has the only copy of shard 1, and refuses the second attempt. */
 function callAfter(firstVerdict: Verdict): Promise<unknown> {
@@ -38,7 +38,7 @@ function callAfter(firstVerdict: Verdict): Promise<unknown> {
   const reply = { kind: "reply", shard: 1, number: 7 } as const;
   route.receive(2, { ...reply, verdict: firstVerdict, value: "no leader" });
   clock.advance(100);
-  route.receive(2, { ...reply, verdict: "failed", value: refusalRecord(new NoSpace("the disk is full")) });
+  route.receive(2, { ...reply, verdict: "failed", value: encodeRefusal(new NoSpace("the disk is full")) });
   return call;
 }
 

@@ -1,9 +1,9 @@
 // Operations as commands of the log. These are a released format, in which fields have positions instead of names; no
 // other file knows these positions. The commands that only old logs have are in `legacy/`.
-import { unreachable } from "../../base/assert.js";
-import { batchBytes, batchIn } from "./batch-format.js";
-import type { Catalog, Entries } from "./catalog.js";
-import type { Operation } from "./operations.js";
+import { unreachable } from "../../../base/assert.js";
+import type { Catalog, Entries } from "../catalog.js";
+import type { Operation } from "../operations.js";
+import { decodeBatch, encodeBatch } from "./batch.js";
 
 /** The argument of each command, by its name. */
 export interface LogArguments {
@@ -23,7 +23,7 @@ export const MARK = { batch: [] } as const;
 export function encodeOperation(operation: Operation): EncodedOperation {
   switch (operation.kind) {
     case "batch":
-      return { outcomes: batchBytes(operation.batch) };
+      return { outcomes: encodeBatch(operation.batch) };
     case "define":
       return { define: [operation.definition.generation, operation.definition.entries] };
     case "amend":
@@ -37,7 +37,7 @@ export function encodeOperation(operation: Operation): EncodedOperation {
 
 /** For each command, the operation that its argument stands for. */
 export const DECODERS: { readonly [Name in LogName]: (argument: LogArguments[Name]) => Operation } = {
-  outcomes: (bytes) => ({ kind: "batch", batch: batchIn(bytes) }),
+  outcomes: (bytes) => ({ kind: "batch", batch: decodeBatch(bytes) }),
   define: ([generation, entries]) => ({ kind: "define", definition: { generation, entries } }),
   amend: ([revision, entries]) => ({ kind: "amend", amendment: { revision, entries } }),
   adopt: (catalog) => ({ kind: "adopt", catalog }),

@@ -1,9 +1,9 @@
 // Every packed value and every call comes back as it was.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ByteReader, ByteWriter } from "../../base/bytes.js";
-import { readCall, writeCall } from "./call-format.js";
-import type { CallTask } from "./tasks.js";
+import { ByteReader, ByteWriter } from "../../../base/bytes.js";
+import type { CallTask } from "../tasks.js";
+import { readCall, writeCall } from "./call.js";
 
 const VALUES = [
   ...[undefined, null, true, false],

@@ -19,20 +19,20 @@ import {
 } from "../../../library/replica/calls/errors.js";
 import type { Ending } from "../../machine/batch.js";
 import type { Ticket } from "../../machine/call-sessions.js";
+import { decodeValue, type EncodedValue, encodeValue, memoryFor } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";
 import { mayPass } from "../../machine/missing-command.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Call } from "../../machine/operations.js";
-import { type Packed, pack, packedBytes, unpack } from "../../machine/outcomes.js";
 import { refused } from "../../machine/revived.js";
 import { argumentOf } from "../../machine/run/tasks.js";
 import type { CallTask, LocalCaller, Original } from "../../machine/tasks.js";
 import { type Group, notInForce, releasesUnknown } from "../group.js";
-import { type Asker, grows } from "./batch-maker.js";
+import { type Asker, grows } from "../leader/batch-maker.js";
 import { Reruns } from "./reruns.js";
 import { TicketCounter } from "./tickets.js";
 
-/** By `packedBytes`, so 65,536 small calls. */
+/** By `memoryFor`, so 65,536 small calls. */
 const WAITING_BYTES = 64 << 20;
 /** More would only wait at the leader, and then fail as unknown where here they can fail as never sent. */
 const SENT_BYTES = 4 << 20;
@@ -42,7 +42,7 @@ const CHECK_MS = 50;
 const CLOSE_MS = 1000;
 
 interface Pending extends Omit<Call, "argument"> {
-  readonly argument: Packed;
+  readonly argument: EncodedValue;
   /** Counts the calls of this node. */
   readonly order: number;
   readonly bytes: number;
@@ -119,8 +119,8 @@ export class OwnCalls {
 
   call({ id, command, once, argument: given }: Call, signal: CancelSignal | undefined): Promise<unknown> {
     const { replica } = this.#group;
-    const argument = pack(given, "the argument of a command");
-    const bytes = packedBytes(argument);
+    const argument = encodeValue(given, "the argument of a command");
+    const bytes = memoryFor(argument);
     if (signal?.aborted) throw signal.reason;
     if (this.#isClosing) throw new Closed("this node is closed");
     replica.checkOpen();
@@ -356,10 +356,10 @@ export class OwnCalls {
   }
 }
 
-function settle({ resolve, reject }: Pending, outcome: Packed, original: Original | null): void {
+function settle({ resolve, reject }: Pending, outcome: EncodedValue, original: Original | null): void {
   try {
     if (original?.isRefusal) throw new CommandRefused(messageOf(original.value), { cause: original.value });
-    resolve(original === null ? unpack(outcome, refused) : original.value);
+    resolve(original === null ? decodeValue(outcome, refused) : original.value);
   } catch (error) {
     reject(error);
   }

@@ -5,8 +5,8 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { Renewal } from "../../../base/renewal.js";
 import { NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
+import { decodeRefusal, type EncodedValue } from "../../machine/formats/value.js";
 import { describeId } from "../../machine/ids.js";
-import { type Packed, refusalIn } from "../../machine/outcomes.js";
 import { revived } from "../../machine/revived.js";
 import type { HubPort, ReplyMessage, Request } from "../mesh/messages.js";
 import type { CopyReport, NodeId } from "../mesh/reports.js";
@@ -48,7 +48,7 @@ interface Pending {
   readonly request: Request;
   readonly options: RequestOptions;
   readonly deadline: number;
-  readonly resolve: (value: Packed) => void;
+  readonly resolve: (value: EncodedValue) => void;
   readonly reject: (error: unknown) => void;
   onAbort: (() => void) | null;
   /** All attempts share it, so that a late answer still counts. Each new stream gets its own. */
@@ -126,7 +126,7 @@ export class Route {
     return best.leader === 0 || (copy.leader !== 0 && copy.ballot === best.ballot);
   }
 
-  request(request: Request, options: RequestOptions): Promise<Packed> {
+  request(request: Request, options: RequestOptions): Promise<EncodedValue> {
     const { clock, requestTimeoutMs, electionMs } = this.#options;
     const { signal, stream } = options;
     if (signal?.aborted) return Promise.reject(signal.reason);
@@ -251,7 +251,7 @@ export class Route {
     if (pending.attempt?.node !== from) return;
     this.#withdraw(pending, verdict === "unknown");
     if (verdict === "failed") {
-      const error = revived(refusalIn(value as Uint8Array));
+      const error = revived(decodeRefusal(value as Uint8Array));
       if (error instanceof NoSpace)
         error.message = `node ${from} refused a call to shard ${this.#shard}: ${error.message}`;
       this.#giveUp(pending, error, `the command may have been executed; its retry failed: ${error.message}`);

@@ -1,16 +1,9 @@
 // The bytes of the questions that take tasks to the leader, and of its answers. They are a released format.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import {
-  readCall,
-  readList,
-  readPacked,
-  writeCall,
-  writeList,
-  writePacked,
-} from "../../machine/call-format.js";
-import type { Packed } from "../../machine/outcomes.js";
-import type { CallTask, RemoteTask } from "../../machine/tasks.js";
+import type { CallTask, RemoteTask } from "../tasks.js";
+import { readCall, readList, readValue, writeCall, writeList, writeValue } from "./call.js";
+import type { EncodedValue } from "./value.js";
 
 export interface TaskQuestion {
   readonly asker: number;
@@ -23,11 +16,11 @@ export interface TaskQuestion {
 
 export interface TaskAnswer {
   readonly hasFailed: boolean;
-  /** The record of the error, the outcome of a call, or the packed result of another task. */
-  readonly value: Packed;
+  /** The record of the error, the outcome of a call, or the encoded result of another task. */
+  readonly value: EncodedValue;
 }
 
-export function questionBytes({ asker, series, number, tasks }: TaskQuestion): Uint8Array {
+export function encodeQuestion({ asker, series, number, tasks }: TaskQuestion): Uint8Array {
   const writer = ByteWriter.forShort();
   writer.varint(asker);
   writer.text(series);
@@ -37,7 +30,7 @@ export function questionBytes({ asker, series, number, tasks }: TaskQuestion): U
 }
 
 /** Throws if the bytes are malformed. */
-export function questionIn(bytes: Uint8Array): TaskQuestion {
+export function decodeQuestion(bytes: Uint8Array): TaskQuestion {
   const reader = new ByteReader(bytes);
   const question: TaskQuestion = {
     asker: reader.varint(),
@@ -60,21 +53,21 @@ function readTask(reader: ByteReader): CallTask | RemoteTask {
 }
 
 /** One for each task; none if the question has come after a gap. */
-export function answerBytes(answers: readonly TaskAnswer[]): Uint8Array {
+export function encodeAnswers(answers: readonly TaskAnswer[]): Uint8Array {
   const writer = ByteWriter.forShort();
   writeList(writer, answers, writeAnswer);
   return writer.take();
 }
 
-export function answersIn(bytes: Uint8Array): TaskAnswer[] {
+export function decodeAnswers(bytes: Uint8Array): TaskAnswer[] {
   return readList(new ByteReader(bytes), readAnswer);
 }
 
 function writeAnswer(writer: ByteWriter, { hasFailed, value }: TaskAnswer): void {
   writer.u8(Number(hasFailed));
-  writePacked(writer, value);
+  writeValue(writer, value);
 }
 
 function readAnswer(reader: ByteReader): TaskAnswer {
-  return { hasFailed: reader.u8() === 1, value: readPacked(reader) };
+  return { hasFailed: reader.u8() === 1, value: readValue(reader) };
 }

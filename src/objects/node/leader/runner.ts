@@ -14,8 +14,8 @@ import type { Objects } from "../../machine/objects.js";
 import { noteReservation } from "../../machine/run/attempts.js";
 import { NotRun } from "../../machine/run/run.js";
 import type { Task } from "../../machine/tasks.js";
+import type { GroupLog } from "../calls/group-log.js";
 import { type Asker, BATCH, BatchMaker, finalLimitMs, type Job } from "./batch-maker.js";
-import type { GroupLog } from "./group-log.js";
 import type { Pace } from "./pace.js";
 
 /** With this many batches in flight, or one in a saturated thread, the next waits until it is worth a round. */
