@@ -12,8 +12,8 @@ export const PROTOCOL_VERSION = 8;
 export const PREVIOUS_VERSION = 7;
 
 /**
- * The version that brought each feature. Those up to `PREVIOUS_VERSION` are listed only if they decide how an old log is
- * executed, or keep a member able to go back to its old release.
+ * The version that brought each feature. Those up to `PREVIOUS_VERSION` are listed only if they decide how an old log
+ * is executed, or keep a member able to go back to its old release.
  */
 export const SINCE = {
   /** Also the version with which every cluster begins. */

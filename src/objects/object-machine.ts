@@ -16,7 +16,7 @@ import { inspectObject, pendingEffects, workPage } from "./machine/inspection.js
 import type { ObjectTypes } from "./machine/json-object.js";
 import { type Types, typesOf } from "./machine/object-type.js";
 import { Objects } from "./machine/objects.js";
-import { answer, type Page, tryMigration } from "./machine/reading.js";
+import { answer, type Page } from "./machine/reading.js";
 import type { Place } from "./machine/run/run.js";
 import { SavedObjects, type Share } from "./machine/saved-objects.js";
 
@@ -50,7 +50,6 @@ const COMMANDS = {
 
 const QUERIES = {
   answer,
-  tryMigration,
   ids: ({ store }: Objects, { prefix, after, limit }: Page): string[] =>
     store.database.objects.ids(prefix, after, limit),
   inspectObject,

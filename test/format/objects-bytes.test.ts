@@ -25,7 +25,7 @@ import {
   encodeDirectory,
   hashOf,
   writeRow,
-} from "../../src/objects/store/encodeValue-format.js";
+} from "../../src/objects/store/pack-format.js";
 import { type Row, rowOf } from "../../src/objects/store/table.js";
 
 const BYTES = {

@@ -81,8 +81,6 @@ test("the server and its commands call no member a replica or a node", () => {
     ", replica ",
     // The playground runs the protocol, and no server.
     "Five replicas of Synod's protocol",
-    // What older releases send.
-    "^replica \\d+ refuses replica",
   ];
   const ofServer = sourcesIn("server", "cli").filter((path) => !path.startsWith("src/cli/sql/"));
   assert.deepEqual(linesWith(/\breplicas?\b/, ofServer, right), []);

@@ -5,7 +5,7 @@ const OBJECTS = "src/objects/machine/objects.ts";
 const LEGACY = "src/objects/legacy/logged-calls.ts";
 const RUN = "src/objects/machine/run";
 const RUNNER = "src/objects/node/leader/runner.ts";
-const OWN_CALLS = "src/objects/node/calls/to-leader.ts";
+const OPEN_CALLS = "src/objects/node/calls/open-calls.ts";
 
 const BUGS: readonly Mutant[] = [
   {
@@ -146,9 +146,9 @@ const BUGS: readonly Mutant[] = [
   {
     name: "objects calls reordered",
     what: "the calls that a node sends again lose their order",
-    file: OWN_CALLS,
-    find: "a.order - b.order",
-    replace: "b.order - a.order",
+    file: OPEN_CALLS,
+    find: "new Set(all.filter(",
+    replace: "new Set(all.reverse().filter(",
   },
   {
     name: "objects class lost",

@@ -2,7 +2,7 @@
 import type { Mutant } from "./mutant.js";
 
 const SESSIONS = "src/objects/machine/call-sessions.ts";
-const ROUTE = "src/objects/shards/routing/to-shard.ts";
+const TO_SHARD = "src/objects/shards/routing/to-shard.ts";
 const STEP = "src/objects/shards/placement/next-step.ts";
 const PLACEMENT = "src/objects/shards/placement/layout.ts";
 const READINESS = "src/objects/shards/readiness.ts";
@@ -29,7 +29,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards call restarted",
     what: "a node that has restarted gets the results of its last run",
-    file: "src/objects/shards/routing/call-path.ts",
+    file: TO_SHARD,
     find: "view.self, view.incarnation",
     replace: "view.self, 1",
   },
@@ -44,7 +44,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards query elsewhere",
     what: "the leader answers the queries of a node that has a copy",
-    file: ROUTE,
+    file: TO_SHARD,
     find: "return isRead &&",
     replace: "return false &&",
   },
@@ -72,8 +72,8 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards doubt forgotten",
     what: "a call without an answer counts as not executed",
-    file: ROUTE,
-    find: "pending.isInDoubt ||= mayHaveEffect;",
+    file: "src/objects/node/calls/open-calls.ts",
+    find: "call.isInDoubt ||= mayHaveEffect;",
     replace: "",
   },
   {
@@ -86,7 +86,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "shards watch stranded",
     what: "a watch stays with a copy that is gone",
-    file: ROUTE,
+    file: TO_SHARD,
     find: "[...this.#sent.values(), ...this.#streams.values()]",
     replace: "[...this.#sent.values()]",
   },

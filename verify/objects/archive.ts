@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { mkdir, readFile } from "node:fs/promises";
 import { withTemporaryFile } from "../../src/library/node/backup/local-files.js";
 import { NodeClock } from "../../src/library/node/node-clock.js";
-import { machineWithoutProgram } from "../../src/objects/machine/object-machine.js";
+import { machineWithoutProgram } from "../../src/objects/object-machine.js";
 import { Regrouping } from "../../src/objects/shards/backups/regrouping.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
 import type { ArchiveCheck } from "../archive/archive-check.js";

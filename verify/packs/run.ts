@@ -42,7 +42,7 @@ function drawSettings(dice: Dice): PackSettings {
   const towardsTheEnd = dice.pick([0, 0xfff8]);
   return {
     packBytes: dice.pick([1, 60, 300, 4000]),
-    encodeDirectory: dice.pick([1, 200, 2000, 1 << 20]),
+    directoryBytes: dice.pick([1, 200, 2000, 1 << 20]),
     directoryWeight: dice.pick([0, 20, 500]),
     hashOf: (id, seed) => ((hashOf(id, seed) & mask) | towardsTheEnd) >>> 0,
   };
@@ -233,14 +233,14 @@ class Run {
 
   /** A commit cleans only so much, so the packs may grow while it goes through objects that have not changed. */
   #checkSize(wasRolledBack: boolean): void {
-    const { directoryWeight, encodeDirectory } = this.#settings;
+    const { directoryWeight, directoryBytes } = this.#settings;
     let liveBytes = 0;
     for (const { id, record } of this.#committed.model.values())
       liveBytes += 2 * id.length + record.length + MOST_ROW_BYTES;
     this.#mostLiveBytes = Math.max(this.#mostLiveBytes, liveBytes);
     const bytes = this.#sum("length(bytes)", "packs");
     // Cleaning cannot merge tiny directories, so each object may need one of its own.
-    const directories = 8 + (encodeDirectory < 2000 ? this.#ids.length : 0);
+    const directories = 8 + (directoryBytes < 2000 ? this.#ids.length : 0);
     const most = 2.5 * this.#mostLiveBytes + directories * directoryWeight;
     if (bytes <= most) this.#rollbacks = 0;
     if (wasRolledBack) this.#rollbacks += 1;

@@ -43,7 +43,7 @@ export const SITUATIONS = {
     "a member crashes while it sets its data aside",
   ],
   witnesses: ["a cluster with a witness is whole in the end"],
-  upgrades: ["a cluster is upgraded while it serves", "a call is refused until all members are upgraded"],
+  upgrades: ["a cluster is upgraded while it serves"],
   "users and rights": [
     "a write is allowed to a user",
     "a write is denied",

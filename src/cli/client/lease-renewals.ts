@@ -1,7 +1,7 @@
 // Renews a lease again and again. If the cluster does not answer, that is repeated until the lease may have ended.
 import { isWorthRepeating } from "../../client/calls/server-errors.js";
 import { NODE_HOST } from "../../client/connection/node-host.js";
-import { sleep } from "../../client/connection/waiting.js";
+import { sleepOrReject } from "../../client/connection/waiting.js";
 import type { LeaseKeepAliveResponse } from "../../transport/proto/gen/rpc.js";
 import { fail } from "./connection.js";
 
@@ -15,7 +15,7 @@ export interface Time {
   sleep(ms: number): Promise<void>;
 }
 
-const REAL_TIME: Time = { now: () => performance.now(), sleep: (ms) => sleep(NODE_HOST.clock, ms) };
+const REAL_TIME: Time = { now: () => performance.now(), sleep: (ms) => sleepOrReject(NODE_HOST.clock, ms) };
 
 /** Yields each response of `renew`. The last one says that the lease has ended. Throws `CommandFailed`. */
 export async function* renewals(

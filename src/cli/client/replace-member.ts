@@ -1,7 +1,7 @@
 // `member replace`: adds a member that takes over the vote of another one, and shows how far it is. The cluster does
 // the work, so the command can be interrupted and started again.
 import { NODE_HOST } from "../../client/connection/node-host.js";
-import { sleep } from "../../client/connection/waiting.js";
+import { sleepOrReject } from "../../client/connection/waiting.js";
 import {
   ClusterDefinition,
   MaintenanceDefinition,
@@ -165,7 +165,7 @@ async function follow(
         if (!added.isLearner && !now.members.some(({ ID }) => ID === oldId)) return;
         line.show(await stageOf(flags, added));
       }
-      await sleep(NODE_HOST.clock, POLL_MS);
+      await sleepOrReject(NODE_HOST.clock, POLL_MS);
     }
   } finally {
     line.end();

@@ -14,7 +14,7 @@ import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
 import type { BackupStream } from "../../library/node/rewind/backup-stream.js";
 import type { TimeOfCommand } from "../../library/node/rewind/directory-log.js";
 import type { StateForm } from "../../library/node/rewind/rewinding.js";
-import { machineWithoutProgram } from "../../objects/machine/object-machine.js";
+import { machineWithoutProgram } from "../../objects/object-machine.js";
 import { formOf } from "../../objects/offline/copies.js";
 import { describeKvCommand } from "../../server/backup/command-text.js";
 import { KV_FORM, revisionIn } from "../../server/backup/rewound-store.js";

@@ -34,13 +34,13 @@ export class Objects implements Program {
   catalog: Catalog = EMPTY_CATALOG;
   /** How many effects and messages there have ever been. */
   effectCount = 0;
-  /** Null until one is applied. */
+  /** The next batch is applied only if it names this one (O1). It is null until the first is applied. */
   lastBatch: BatchName | null = null;
-  /** Until when each only runs with a time limit, by its type and name. */
+  /** Each command here, by its type and name, runs only with a time limit until the given time (O5). */
   slowCommands: ReadonlyMap<string, number> = new Map();
 
   // What only this copy has.
-  /** Null unless the database is open. */
+  /** This is null unless the database is open. A snapshot that is installed brings another store. */
   openStore: ObjectStore | null = null;
   /** Whether all members know `SINCE.safeDeploys`, as far as this copy has executed its log. */
   knowsSafeDeploys = false;
@@ -48,9 +48,9 @@ export class Objects implements Program {
   readonly fullInboxes = new Map<string, Fullness>();
   /** Grows whenever the state may have changed in any way. */
   changes = 0;
-  /** Null: any object may have changed. */
+  /** This is called after an object has changed, or with null if any may have. */
   onChange: (id: string | null) => void = () => {};
-  /** Called for each call of a batch, before the batch changes anything. */
+  /** This is called for each call of a batch that is applied, before the batch changes any row. */
   onEnding: (batch: string, ending: Ending) => void = () => {};
   /** This copy of the object differs from the leader's, so that a change cannot be applied to it. */
   onMissedWrite: (id: string) => void = () => {};

@@ -27,7 +27,7 @@ export const OBJECTS_NAME = "objects";
 export interface Head {
   readonly slot: number;
   readonly meta: Uint8Array;
-  /** Of `namedCommands`. */
+  /** These are the bytes of `NamedCommands.progress`: the time, the ballot and the version of the state. */
   readonly progress: Uint8Array;
   readonly catalog: Catalog;
   readonly effectCount: number;
@@ -36,7 +36,7 @@ export interface Head {
   /** These two come with the first batch. */
   readonly lastBatch?: BatchName;
   readonly slowCommands?: ReadonlyMap<string, number>;
-  /** Only in a backup of shards. The first commit after a restore drops it. */
+  /** Only a backup of shards has these. The first commit after a restore drops them. */
   readonly caveats?: BackupCaveats;
 }
 

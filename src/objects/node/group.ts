@@ -42,11 +42,11 @@ export class Group {
   readonly log: GroupLog;
   readonly runner: Runner;
   readonly forwarder: Forwarder;
-  /** How many this node has reported. Each may have left a dead letter. */
+  /** This node has reported this many refused messages. Each may have left a dead letter. */
   refusedMessages = 0;
   /** Why this program's migrations must not come into force here; null if they may. Only a shard replaces it. */
   conflictWithShards = (): string | null => null;
-  /** When each kind of failure was last reported. */
+  /** Each kind of failure was last reported at this time. */
   readonly #reportedAt = new Map<string, number>();
 
   constructor(replica: ObjectReplica, objects: Objects, pace: Pace | null = null) {

@@ -1,30 +1,37 @@
 // The backend of a node with one shard: its own replica.
+
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Clock } from "../../base/clock.js";
-import { pause, waitUntil } from "../../library/api/waiting.js";
+import { waitUntil } from "../../library/api/waiting.js";
 import type { WatchOptions } from "../../library/api/watch.js";
 import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import { OutcomeUnknown, Unavailable } from "../../library/replica/calls/errors.js";
 import type { Call } from "../machine/operations.js";
 import type { Page, Query } from "../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../machine/tasks.js";
 import type { Backend, Inspection } from "./backend.js";
-import { OwnCalls } from "./calls/to-leader.js";
+import { MemoryLimit } from "./calls/memory-limit.js";
+import { TasksToLeader } from "./calls/tasks-to-leader.js";
+import { ToLeader } from "./calls/to-leader.js";
 import { type Group, releasesUnknown } from "./group.js";
 import { paged } from "./handles.js";
 import { Watches } from "./watches.js";
 
-const RETRY_MS = 50;
+/** By `memoryFor`, so 65,536 small calls. */
+const WAITING_BYTES = 64 << 20;
 
 export class OneShard implements Backend {
   readonly shards = 1;
-  readonly calls: OwnCalls;
+  readonly calls: ToLeader;
+  readonly #tasks: TasksToLeader;
   readonly #group: Group;
   readonly #watches: Watches;
 
   constructor(group: Group) {
     this.#group = group;
-    this.calls = new OwnCalls(group);
+    const { clock, requestTimeoutMs } = group.replica.options;
+    const options = { clock, requestTimeoutMs, memory: new MemoryLimit(WAITING_BYTES) };
+    this.calls = new ToLeader(group, options);
+    this.#tasks = new TasksToLeader(group, options);
     this.#watches = new Watches(group);
   }
 
@@ -63,20 +70,7 @@ export class OneShard implements Backend {
     return this.#group.read(inspection, options);
   }
 
-  async perform(_shard: number, task: RemoteTask | ForgetType): Promise<unknown> {
-    const { replica } = this.#group;
-    const deadline = replica.clock.now() + replica.options.requestTimeoutMs;
-    let doubt: OutcomeUnknown | null = null;
-    for (;;) {
-      try {
-        replica.checkOpen();
-        return await this.#group.attempt(task);
-      } catch (error) {
-        if (error instanceof OutcomeUnknown) doubt = error;
-        const mayPass = error instanceof OutcomeUnknown || error instanceof Unavailable;
-        if (!mayPass || this.#group.isWitness || replica.clock.now() >= deadline) throw doubt ?? error;
-      }
-      await pause(replica, RETRY_MS);
-    }
+  perform(_shard: number, task: RemoteTask | ForgetType): Promise<unknown> {
+    return this.#tasks.perform(task);
   }
 }

@@ -49,16 +49,16 @@ export class Hub implements HubPort {
   readonly #planner: Planner;
   readonly #ownCopies = new Map<number, CopyReport>();
   readonly #reports = new Map<NodeId, NodeReport>();
-  /** By node: the number of the last reset of its connection. */
+  /** Each node's number changes with every reset of its connection, in which messages may be lost. */
   readonly #connections = new Map<NodeId, number>();
   readonly #stopTimer: () => void;
-  /** Set by `attach`. */
+  /** `attach` sets this, because the router and the hub need each other. */
   #router!: RouterPort;
   #hosts: readonly HostPort[] = [];
   #identity: Identity | null = null;
   #plan: Plan | null = null;
   #isPlanConfirmed = false;
-  /** `held`: there is a plan, but the hosts have not been given it. */
+  /** While this is `held`, there is a plan, but the hosts have not been given it. */
   #copies: "unplanned" | "held" | "started" = "unplanned";
   #resets = 0;
   /** The other nodes lack the newest report. */

@@ -80,10 +80,10 @@ export class Readiness {
 
   /** What this node waits for without a limit, as the end of a sentence; null if there is nothing. */
   #obstacle(): string | null {
-    const { view, routes } = this.#router;
+    const { view, ways } = this.#router;
     if (view.stage !== "formed") return NOT_FORMED;
     // Not every shard is needed, because the others serve without it.
-    if (!hasStarted(view) || routes.every(({ problem }) => problem !== null)) return NOT_SERVING;
+    if (!hasStarted(view) || ways.every(({ problem }) => problem !== null)) return NOT_SERVING;
     if (this.#hasDoneItsPart) return null;
     const { self, plan, shards } = view;
     // A plan of release 0.4.0 has no list, and the leader begins one with all nodes that it finds.

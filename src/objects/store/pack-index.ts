@@ -1,5 +1,6 @@
 // Where the packed objects are, by the hashes of their ids: hash tables with linear probing, in typed arrays. So they
 // have no ids, and give the garbage collector no work. Several objects may have the same hash.
+import { assert } from "../../base/assert.js";
 import type { Location, PackEntry } from "./pack-format.js";
 
 /** A slot has the hash, the length, and then the place as a float. It is empty if the length is 0. */
@@ -114,8 +115,8 @@ class HashTable {
     this.#floats = new Float64Array(this.#words.buffer);
     this.#count = 0;
     for (let slot = 0; 4 * slot < words.length; slot += 1) {
-      const length = words[4 * slot + 1] ?? 0;
-      if (length > 0) this.#add(words[4 * slot] ?? 0, floats[2 * slot + 1] ?? 0, length);
+      const length = inTable(words[4 * slot + 1]);
+      if (length > 0) this.#add(inTable(words[4 * slot]), inTable(floats[2 * slot + 1]), length);
     }
   }
 
@@ -132,15 +133,15 @@ class HashTable {
   }
 
   #hash(slot: number): number {
-    return this.#words[4 * slot] ?? 0;
+    return inTable(this.#words[4 * slot]);
   }
 
   #length(slot: number): number {
-    return this.#words[4 * slot + 1] ?? 0;
+    return inTable(this.#words[4 * slot + 1]);
   }
 
   #place(slot: number): number {
-    return this.#floats[2 * slot + 1] ?? 0;
+    return inTable(this.#floats[2 * slot + 1]);
   }
 
   #set(slot: number, hash: number, place: number, length: number): void {
@@ -148,4 +149,9 @@ class HashTable {
     this.#words[4 * slot + 1] = length;
     this.#floats[2 * slot + 1] = place;
   }
+}
+
+function inTable(value: number | undefined): number {
+  assert(value !== undefined, "a slot lies within its table");
+  return value;
 }

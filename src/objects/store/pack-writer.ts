@@ -13,7 +13,7 @@ export interface PackLimits {
   /** Less than `PACK_SPAN`. A longer row has a pack of its own. */
   readonly packBytes: number;
   /** A directory ends when its rows have this many bytes, because it is cleaned at once. */
-  readonly encodeDirectory: number;
+  readonly directoryBytes: number;
 }
 
 export class PackWriter {
@@ -38,7 +38,7 @@ export class PackWriter {
   add(hash: number, replaced: number | null, row: Uint8Array): void {
     const { length } = row;
     if (this.#pack.length + length > this.#limits.packBytes) this.#endPack();
-    if (this.#packs === PACKS_PER_DIRECTORY || this.#bytes >= this.#limits.encodeDirectory) this.end();
+    if (this.#packs === PACKS_PER_DIRECTORY || this.#bytes >= this.#limits.directoryBytes) this.end();
     const place = (firstPackOf(this.#directory) + this.#packs) * PACK_SPAN + this.#pack.length;
     this.#entries.push({ hash, place, length, replaced });
     this.#pack.raw(row);

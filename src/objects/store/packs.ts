@@ -37,7 +37,7 @@ export interface PackSettings extends PackLimits {
 /** A search has smaller sizes, and a worse hash. */
 export const PACK_SETTINGS: PackSettings = {
   packBytes: 4000,
-  encodeDirectory: 1 << 20,
+  directoryBytes: 1 << 20,
   directoryWeight: 16 << 10,
   hashOf,
 };
@@ -183,7 +183,7 @@ export class Packs {
     const excess = this.excessBytes(isDiskFull);
     if (this.#extent === null || excess <= 0) return null;
     const writer = new PackWriter(this.#transaction, this.#settings, this.#extent.next);
-    const budget = CLEANING_PACE * this.#settings.encodeDirectory;
+    const budget = CLEANING_PACE * this.#settings.directoryBytes;
     return this.#cleanAndEnd(this.#extent, writer, { replaced: new Set(), excess, budget });
   }
 

@@ -1,6 +1,6 @@
 // What an operator does through the API, apart from changing the members: users and rights, limits, compactions and
 // leadership.
-import { notAllUpgraded } from "../../../src/server/etcd/calls/errors.js";
+
 import { Permission_Type } from "../../../src/transport/proto/gen/permission.js";
 import { AUTH, type Client, ifRefused, isRefusal, KV, LEADER, LIMITS, MAINTENANCE } from "./client.js";
 import { allOf, type Ground, PREFIXES } from "./ground.js";
@@ -85,8 +85,6 @@ export class Admin {
     try {
       for (; this.#setup.length > 0; this.#setup.shift()) {
         await this.#setup[0]!().catch((error: Error) => {
-          if (error.message === notAllUpgraded().message)
-            this.#ground.site.log.reach("a call is refused until all members are upgraded");
           if (!isRefusal(error, "userExists") && !isRefusal(error, "roleExists")) throw error;
         });
       }

@@ -2,6 +2,7 @@
 // turn travel as one question.
 // Rule: a network may lose a question, so the leader takes a member's questions only without a gap. After any failure,
 // the member gives up all that are open and begins a new series, in which its callers try again in order.
+import { assert } from "../../../base/assert.js";
 import { Closed, NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Topic } from "../../../library/replica/calls/questions.js";
 import {
@@ -44,18 +45,20 @@ export class Forwarder {
   readonly #replica: ObjectReplica;
   readonly #runner: Runner;
   readonly #isOnlyShard: boolean;
+  /** These tasks leave with the next question. While there are any, a microtask is queued to send them. */
   #waiting: Waiting[] = [];
   #waitingBytes = 0;
-  /** The questions without an answer, and when each was asked. Oldest first. */
+  /** These questions of the present series have no answer yet. Each has its time, and the oldest is first. */
   readonly #open = new Map<readonly Waiting[], number>();
-  /** Null until the next question begins one. */
+  /** The next question continues this series. After a failure it is null, and no question is open. */
   #series: Series | null = null;
-  /** How many series in a row have ended for lack of an answer. A leader that is only slow gets more time. */
+  /** This many series in a row have ended without an answer. A leader that is only slow gets more time. */
   #silences = 0;
-  /** When a question was last answered that was the oldest. A leader that does so is busy, and not silent. */
+  /** The oldest open question was last answered at this time. A leader that does so is busy, not silent. */
   #answeredAt = Number.NEGATIVE_INFINITY;
+  /** The timer is set whenever a question is open. */
   #timer: unknown = null;
-  /** The latest series of each other member. */
+  /** For each other member, this has the series and the number of the only question that may continue it. */
   readonly #heard = new Map<number, Series>();
 
   /** With one shard, a caller finds its outcome in its own log, so the answers leave it out. */
@@ -96,6 +99,7 @@ export class Forwarder {
     this.#waiting = [];
     this.#waitingBytes = 0;
     const { clock, options } = this.#replica;
+    assert(this.#series !== null || this.#open.size === 0, "a new series begins with no question open");
     this.#series ??= { name: options.randomHex(4), next: 0 };
     const tasks = waiting.map(({ task }) => task);
     const question = { asker: options.id, series: this.#series.name, number: this.#series.next++, tasks };
@@ -177,6 +181,7 @@ export class Forwarder {
       const answers = new Array<TaskAnswer>(tasks.length);
       let left = tasks.length;
       const end = (i: number, hasFailed: boolean, value: EncodedValue): void => {
+        assert(answers[i] === undefined, "a task ends once");
         answers[i] = { hasFailed, value };
         left -= 1;
         if (left === 0) resolve(answers);

@@ -9,7 +9,7 @@ export type ObjectReplica = Replica<LogCommand, unknown, LogQuery, unknown>;
 
 export class GroupLog {
   readonly replica: ObjectReplica;
-  /** Each resolves when its hold ends. */
+  /** A proposal waits for the holds that are here when it is made. Each leaves the set before it resolves. */
   readonly #holds = new Set<Promise<void>>();
 
   constructor(replica: ObjectReplica) {

@@ -24,8 +24,9 @@ interface Waiting {
 export class Reruns {
   readonly #objects: Objects;
   readonly #clock: Clock;
+  /** These calls have their outcomes already. While there are any, a microtask is queued to run them. */
   readonly #waiting: Waiting[] = [];
-  /** By name. */
+  /** A command that has hit the limit, by `Waiting.name`, is not run again before this time. */
   readonly #pausedUntil = new Map<string, number>();
 
   constructor(objects: Objects, clock: Clock) {

@@ -3,10 +3,10 @@ import { assert } from "../../../base/assert.js";
 import type { Ticket } from "../../machine/call-sessions.js";
 
 export class TicketCounter {
-  /** The numbers of the calls that wait for their outcome. */
+  /** These are the numbers of the calls that wait. All are above `#settled`, and none is above `#last`. */
   readonly #open = new Set<number>();
   #last = 0;
-  /** No call up to this number is open. */
+  /** No call up to this number is open. It never goes down, because copies forget their outcomes. */
   #settled = 0;
 
   open(node: number, incarnation: number): Ticket {

@@ -51,16 +51,16 @@ export function finalLimitMs({ options }: ObjectReplica): number {
 }
 
 export class BatchMaker {
-  /** The jobs whose results hold if the batch is applied, and those that have had no effect. */
+  /** The results of these jobs hold only if the batch is applied. Those in `failed` have had no effect. */
   readonly done: { readonly job: Job; readonly result: unknown }[] = [];
   readonly failed: { readonly job: Job; readonly error: unknown }[] = [];
   readonly endings: Ending[] = [];
   slow: SlowCommand | null = null;
   readonly #surroundings: Surroundings;
   readonly #common: Pick<TaskRun, "batch" | "draft" | "now" | "time">;
-  /** Too short to lose the leadership. */
+  /** A command that runs for this long does not cost the leadership. */
   readonly #shortMs: number;
-  /** Which commands get the short limit, each for itself. */
+  /** This says which commands get the short limit for themselves. It is `none` while they share one. */
   #limited: "suspects" | "all" | "none" = "suspects";
   #endingBytes = 0;
 

@@ -50,7 +50,7 @@ export class DueWorker {
   readonly #lanes = new Map<string, Lane>();
   /** Every row up to here was started, or is its lane's to resume. */
   #scanned = EARLIEST;
-  /** Rows that are no longer in flight, and may be due again at a place that the scan has passed. */
+  /** These rows are no longer in flight, and may be due again at a place that the scan has passed. */
   #ended: string[] = [];
 
   constructor(group: Group, work: DueWork, signal: PlatformSignal) {

@@ -23,12 +23,12 @@ export interface PaceOptions {
 }
 
 export class Pace {
-  /** Whether the last round has called for a pause. */
+  /** This is true if the last round has called for a pause. */
   isSaturated = false;
   readonly #clock: Clock;
   readonly #workMs: () => number;
   readonly #leastTasks: number;
-  /** Null unless there is a pause. */
+  /** These runners are resumed when the pause ends. It is null exactly while there is no pause. */
   #waiting: Set<() => void> | null = null;
 
   constructor({ clock, workMs, leastTasks = LEAST_TASKS }: PaceOptions) {

@@ -1,6 +1,7 @@
 // Performs the tasks of a Paxos group on its leader: it runs them on a draft, and proposes their changes as a batch.
 // The next batch is made on top of those in flight. Rules: a task is answered only when its batch has been applied
 // here, even if it has changed nothing (O2). And if a batch is skipped, its tasks are run again, in order (O1).
+import { assert } from "../../../base/assert.js";
 import { Random } from "../../../base/random.js";
 import { messageOf } from "../../../base/thrown.js";
 import { inTime } from "../../../base/wait.js";
@@ -33,6 +34,7 @@ interface Flight {
   readonly now: number;
   readonly isReservation: boolean;
   readonly done: BatchMaker["done"];
+  /** The batch was chosen but not applied. Its tasks run again when that is true of all flights. */
   isSkipped: boolean;
   /** The tasks of a batch before it have failed, and its own must not overtake their retries. */
   followsFailure: boolean;
@@ -42,30 +44,33 @@ interface Flight {
 interface Chain {
   readonly draft: Draft;
   readonly generation: number;
-  /** The id of the last batch that is known to be applied. */
+  /** This is the id of the last batch that is known to be applied. */
   applied: string;
 }
 
 export class Runner {
-  /** They show the next leader that this one has not crashed. It closes even if they fail. */
+  /** These tasks show the next leader that this one has not crashed. It closes even if they fail. */
   readonly tasksBeforeClose = new Set<Task>();
   readonly #log: GroupLog;
   readonly #objects: Objects;
   readonly #report: (failure: ObjectFailed) => void;
-  /** Null with one shard. */
+  /** The shards of a thread share their pace. With one shard there is none. */
   readonly #pace: Pace | null;
+  /** These jobs run next, in this order. An unanswered job is either here or in exactly one flight. */
   #queue: Job[] = [];
-  /** In the order of their proposals. */
+  /** These batches are proposed, oldest first. One stays until it is applied, fails, or is queued again. */
   #flights: Flight[] = [];
-  /** Null if no batch may follow those in flight. */
+  /** The next batch continues this chain. If it is null, no batch is made until none is in flight. */
   #chain: Chain | null = null;
-  /** The ids of this runner's batches begin with it. Null until the first. */
+  /** The ids of this runner's batches begin with this random text, which is drawn for the first of them. */
   #prefix: string | null = null;
   #batches = 0;
   #random: Random | null = null;
-  /** The last reservation, and when it was first seen here. */
+  /** This is the last reservation in the log. The wait for another leader's counts from `seenAt`. */
   #reservation = { id: "", seenAt: 0 };
+  /** Once this is set, no new reservation is made. */
   #isClosing = false;
+  /** At most one turn is scheduled at a time. */
   #isScheduled = false;
   #timer: unknown = null;
 
@@ -285,9 +290,15 @@ export class Runner {
       followsFailure: false,
     };
     const chain = this.#chain;
+    assert(
+      this.#flights.length === 0 || !batch.isReservation,
+      "a reservation follows no batch in flight (O12)",
+    );
+    assert(this.#flights.length < MOST_BATCHES, "the batches in flight are limited");
     this.#flights.push(flight);
     const endRound = this.#pace?.beginRound(done.length);
     const onApplied = (): void => {
+      assert(this.#flights.includes(flight), "the tasks of an applied batch are not queued again (O1)");
       endRound?.();
       chain?.draft.release(changes);
       if (chain !== null) chain.applied = batch.id;

@@ -44,9 +44,9 @@ export class BackupFiles {
   readonly #warn: Warn;
   readonly #waiters: Waiters;
   readonly #closing = new AbortController();
-  /** Aborted when the node closes. */
+  /** This is aborted when the node closes. */
   readonly signal: PlatformSignal = this.#closing.signal;
-  /** What has files to delete. None of it rejects. */
+  /** This work still has files to delete. None of these promises rejects. */
   readonly #work = new Set<Promise<unknown>>();
 
   constructor(options: BackupFilesOptions, warn: Warn) {

@@ -56,7 +56,7 @@ export class CopyStreams implements RouterPort {
   readonly signal: PlatformSignal;
   view: View = NO_VIEW;
   readonly #waiters: Waiters;
-  /** By number. */
+  /** Each open stream is here under the number of its request, which its replies repeat. */
   readonly #opened = new Map<number, Opened>();
   #lastNumber: number;
 

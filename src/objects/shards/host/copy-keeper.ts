@@ -24,7 +24,7 @@ export class CopyKeeper {
   readonly #share: Share;
   readonly #options: HostOptions;
   readonly #waiters: Waiters;
-  /** The members that this process has started. Whatever an old report says, none gets a second, empty folder. */
+  /** This process has started these members. Whatever an old report says, none gets a second, empty folder. */
   readonly #started = new Set<number>();
   readonly #removed = new Set<number>();
   readonly #ended: Promise<void>;

@@ -23,9 +23,9 @@ export class CopyNetwork implements Network {
   readonly #hub: HubPort;
   readonly #onChange: () => void;
   #peers: Peer[] = [];
-  /** Set by `start`. */
+  /** `start` sets these, before there is any link. */
   #handlers!: NetworkHandlers;
-  /** Null unless it is open. */
+  /** This says who the copy is while its network is open, and is null before and after. */
   identity: Identity | null = null;
 
   /** `onChange` must publish the identity at once, so that it reaches the others before the first frame. */

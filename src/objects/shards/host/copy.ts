@@ -76,9 +76,9 @@ export class Copy {
   readonly #hub: HubPort;
   readonly #cluster: Cluster;
   #view: PlannedView;
-  /** What the last periodic look at the state has found. */
+  /** The last `review` has found these. Every report repeats them until the next one. */
   #findings: Pick<CopyReport, "alarms" | "backlog" | "isFull"> = { alarms: [] };
-  /** The last report, as text. */
+  /** This is the last report as text. An equal report is not published again. */
   #published = "";
   /** The view or the replica has changed since the leader last compared them. */
   #hasNews = true;

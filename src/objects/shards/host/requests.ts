@@ -49,7 +49,9 @@ interface Client {
 
 export class Requests {
   readonly #hub: HubPort;
+  /** Every node that is connected in the last view has an entry. Its streams end with its connection. */
   readonly #clients = new Map<NodeId, Client>();
+  /** Each call takes from this until its one reply is sent. At 0 or below, new calls are refused. */
   #freeBytes: number;
 
   /** `part`: this host's share of the node, from 0 to 1. */

@@ -47,7 +47,7 @@ export class Multiplexer implements Tunnel {
   readonly #unsent = new Set<Channel>();
   readonly #windowBytes: number;
   #epochs = 0;
-  /** Set by `open`, before there are channels. */
+  /** `open` sets this, before there are channels. */
   #network!: Pick<Network, "send">;
 
   constructor(events: MultiplexerEvents, windowBytes = WINDOW_BYTES) {

@@ -19,7 +19,7 @@ export class Planner {
   readonly #absences = new Absences();
   #view = NO_VIEW;
   #isBusy = false;
-  /** The last inputs that needed no action. */
+  /** These inputs were the last that needed no action, so there is nothing to do until one changes. */
   #atRest: readonly unknown[] = [];
 
   constructor(group: PlacementGroup, entries: Entries, replaceAfterMs: number) {

@@ -1,4 +1,5 @@
 // Takes a program's calls, reads and watches to the shards of their keys. It never asks the placement group.
+
 import { type CancelSignal, checkSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { PREVIOUS_VERSION, SINCE } from "../../../base/protocol-versions.js";
@@ -6,7 +7,7 @@ import { waitUntil } from "../../../library/api/waiting.js";
 import type { WatchOptions } from "../../../library/api/watch.js";
 import { differingPaths } from "../../../library/machine/differing-paths.js";
 import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
-import { Closed, Overloaded, Unavailable } from "../../../library/replica/calls/errors.js";
+import { Closed, Unavailable } from "../../../library/replica/calls/errors.js";
 import { Waiters } from "../../../library/replica/calls/waiters.js";
 import { isInForce } from "../../machine/catalog.js";
 import { decodeValue, type EncodedValue, encodeValue, memoryFor } from "../../machine/formats/value.js";
@@ -15,83 +16,84 @@ import type { Call } from "../../machine/operations.js";
 import type { Page, Query } from "../../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../../machine/tasks.js";
 import type { Backend, Inspection } from "../../node/backend.js";
+import { MemoryLimit } from "../../node/calls/memory-limit.js";
+import { CLOSE_MS } from "../../node/calls/open-calls.js";
 import { notInForce, releasesUnknown } from "../../node/group.js";
 import { paged } from "../../node/handles.js";
-import type { Freshness, ReplyMessage, Request, RouterPort } from "../mesh/messages.js";
+import type { Freshness, ReplyMessage, RouterPort } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
-import { entryFor, type FormedView, NO_VIEW, type View } from "../mesh/view.js";
-import { type Admission, CallPath } from "./call-path.js";
+import { entryFor, NO_VIEW, type View } from "../mesh/view.js";
 import { merged } from "./merged.js";
-import { Route, type RouteOptions, type Stream } from "./to-shard.js";
+import { type OtherRequest, type Stream, ToShard, type ToShardOptions } from "./to-shard.js";
 
 /** The memory for the pending calls and reads of all shards. */
 const WAITING_BYTES = 24 << 20;
-/** How long an orderly stop waits for the calls in flight. */
-const CLOSE_MS = 1000;
 const ARGUMENT = "the argument of a query";
 
-export interface RouterOptions extends Omit<RouteOptions, "nextNumber"> {
+export interface RouterOptions extends Omit<ToShardOptions, "nextNumber" | "memory"> {
   readonly shards: number;
   randomHex(bytes: number): string;
 }
 
-export class Router implements RouterPort, Backend, Admission {
+export class Router implements RouterPort, Backend {
   readonly clock: Clock;
-  readonly routes: readonly Route[];
-  /** Woken when the view changes, and when the node closes. */
+  /** There is one for each shard, in their order, and all have the present `view`. */
+  readonly ways: readonly ToShard[];
+  /** These are woken when the view changes, when the node closes, and then when its last call has ended. */
   readonly waiters: Waiters;
-  readonly #calls: CallPath;
+  readonly #memory: MemoryLimit;
   readonly #timeoutMs: number;
   view = NO_VIEW;
+  /** It turns false for good at the start of `close`. Open calls may still finish after that. */
   isOpen = true;
-  /** Why the node had to stop; null if it did not. */
+  /** This says why the node had to stop. It is null while the node is open, and after an orderly stop. */
   failure: Error | null = null;
-  #waitingBytes = 0;
 
   constructor(options: RouterOptions) {
     let number = Number.parseInt(options.randomHex(6), 16);
-    const shared = { ...options, nextNumber: () => ++number };
+    this.#memory = new MemoryLimit(WAITING_BYTES, () => {
+      if (!this.isOpen) this.waiters.wake();
+    });
+    const shared = { ...options, memory: this.#memory, nextNumber: () => ++number };
     this.clock = options.clock;
-    this.routes = Array.from({ length: options.shards }, (_, shard) => new Route(shard, shared));
+    this.ways = Array.from({ length: options.shards }, (_, shard) => new ToShard(shard, shared));
     this.waiters = new Waiters(options.clock);
-    this.#calls = new CallPath(this.routes, this);
     this.#timeoutMs = options.requestTimeoutMs;
   }
 
   onView(view: View): void {
     this.view = view;
-    for (const route of this.routes) route.onView(view);
+    for (const way of this.ways) way.onView(view);
     this.waiters.wake();
   }
 
   receive(from: NodeId, reply: ReplyMessage): void {
-    this.routes[reply.shard]?.receive(from, reply);
+    this.ways[reply.shard]?.receive(from, reply);
   }
 
   call(type: string, call: Call, signal: CancelSignal | undefined): Promise<unknown> {
-    const view = this.#viewWith(type, call.command);
-    if (view !== null) return this.#calls.call(view, call, signal);
-    return this.#untilInForce(type, call.command, signal).then((later) =>
-      this.#calls.call(later, call, signal),
-    );
+    if (this.#isInForce(type, call.command)) return this.#send(call, signal);
+    return this.#untilInForce(type, call.command, signal).then(() => this.#send(call, signal));
   }
 
-  /** The view, if the command is in force in it. */
-  #viewWith(type: string, command: string): FormedView | null {
+  #send(call: Call, signal: CancelSignal | undefined): Promise<unknown> {
+    this.#checkServing();
+    return this.#wayTo(call.id).call(call, signal);
+  }
+
+  #isInForce(type: string, command: string): boolean {
     const { view } = this;
-    return view.stage === "formed" && isInForce(view.plan.catalog, type, command) ? view : null;
+    return view.stage === "formed" && isInForce(view.plan.catalog, type, command);
   }
 
-  async #untilInForce(type: string, command: string, signal: CancelSignal | undefined): Promise<FormedView> {
+  async #untilInForce(type: string, command: string, signal: CancelSignal | undefined): Promise<void> {
     await this.#untilFormed(signal);
-    await waitUntil(this, () => this.#viewWith(type, command) !== null, {
+    await waitUntil(this, () => this.#isInForce(type, command), {
       at: this.clock.now() + this.#timeoutMs,
       signal,
     });
     this.checkOpen();
-    const view = this.#viewWith(type, command);
-    if (view === null) throw notInForce(type, command, signal?.reason);
-    return view;
+    if (!this.#isInForce(type, command)) throw notInForce(type, command, signal?.reason);
   }
 
   get #isFormed(): boolean {
@@ -108,45 +110,37 @@ export class Router implements RouterPort, Backend, Admission {
       );
   }
 
-  admit(bytes: number): void {
+  #checkServing(): void {
     this.checkOpen();
     if (this.view.refusal !== undefined) throw new Unavailable(this.view.refusal);
-    if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > WAITING_BYTES)
-      throw new Overloaded("too many commands and queries are waiting on this node: try again later");
-    this.#waitingBytes += bytes;
-  }
-
-  release(bytes: number): void {
-    this.#waitingBytes -= bytes;
-    if (!this.isOpen) this.waiters.wake();
   }
 
   async read({ id, query, argument: given }: Query, options?: ReadOptions): Promise<unknown> {
     const argument = encodeValue(given, ARGUMENT);
-    const requestWith = (freshness: Freshness): Request => ({
+    const requestWith = (freshness: Freshness): OtherRequest => ({
       kind: "query",
       id,
       query,
       argument,
       freshness,
     });
-    return this.#read(this.#routeTo(id), requestWith, argument, options);
+    return this.#read(this.#wayTo(id), requestWith, argument, options);
   }
 
   ids(first: Page, options: ReadOptions): AsyncIterable<string> {
-    const readPage = (route: Route, page: Page): Promise<string[]> =>
-      this.#read(route, (freshness) => ({ kind: "ids", page, freshness }), "", options) as Promise<string[]>;
-    return merged(this.routes.map((route) => paged(first, (page) => readPage(route, page))));
+    const readPage = (way: ToShard, page: Page): Promise<string[]> =>
+      this.#read(way, (freshness) => ({ kind: "ids", page, freshness }), "", options) as Promise<string[]>;
+    return merged(this.ways.map((way) => paged(first, (page) => readPage(way, page))));
   }
 
   get shards(): number {
-    return this.routes.length;
+    return this.ways.length;
   }
 
   inspect(shard: number, inspection: Inspection, options?: ReadOptions): Promise<unknown> {
     const query = encodeValue(inspection, ARGUMENT);
-    const requestWith = (freshness: Freshness): Request => ({ kind: "inspect", query, freshness });
-    return this.#read(entryFor(this.routes, shard), requestWith, query, options);
+    const requestWith = (freshness: Freshness): OtherRequest => ({ kind: "inspect", query, freshness });
+    return this.#read(entryFor(this.ways, shard), requestWith, query, options);
   }
 
   /** It is not subject to the limit on memory, because a leader has few in flight. */
@@ -154,7 +148,7 @@ export class Router implements RouterPort, Backend, Admission {
     await this.#untilFormed(undefined);
     this.checkOpen();
     return decodeValue(
-      await entryFor(this.routes, shard).request({ kind: "task", task: encodeValue(task, "a task") }, {}),
+      await entryFor(this.ways, shard).request({ kind: "task", task: encodeValue(task, "a task") }, {}),
     );
   }
 
@@ -168,13 +162,13 @@ export class Router implements RouterPort, Backend, Admission {
     return knows(SINCE.safeDeploys);
   }
 
-  #routeTo(id: string): Route {
-    return entryFor(this.routes, shardOf(id, this.routes.length));
+  #wayTo(id: string): ToShard {
+    return entryFor(this.ways, shardOf(id, this.ways.length));
   }
 
   async #read(
-    route: Route,
-    requestWith: (freshness: Freshness) => Request,
+    way: ToShard,
+    requestWith: (freshness: Freshness) => OtherRequest,
     argument: EncodedValue,
     { signal, local, maxAgeMs }: ReadOptions = {},
   ): Promise<unknown> {
@@ -183,18 +177,10 @@ export class Router implements RouterPort, Backend, Admission {
       throw new TypeError("maxAgeMs must be a number of milliseconds");
     if (!this.#isFormed) await this.#untilFormed(signal);
     const freshness = { ...(local === true && { local }), ...(maxAgeMs !== undefined && { maxAgeMs }) };
+    const mayBeStale = local === true || maxAgeMs !== undefined;
     const bytes = memoryFor(argument);
-    this.admit(bytes);
-    try {
-      return decodeValue(
-        await route.request(requestWith(freshness), {
-          signal,
-          mayBeStale: local === true || maxAgeMs !== undefined,
-        }),
-      );
-    } finally {
-      this.release(bytes);
-    }
+    this.#checkServing();
+    return decodeValue(await way.request(requestWith(freshness), { bytes, signal, mayBeStale }));
   }
 
   /** Wherever a watch is opened, its first answer is linearizable. So it never goes back in time when it moves. */
@@ -202,8 +188,14 @@ export class Router implements RouterPort, Backend, Admission {
     { id, query, argument }: Query,
     { signal, ...options }: WatchOptions,
   ): AsyncGenerator<unknown> {
-    const request: Request = { kind: "watch", id, query, argument: encodeValue(argument, ARGUMENT), options };
-    const route = this.#routeTo(id);
+    const request: OtherRequest = {
+      kind: "watch",
+      id,
+      query,
+      argument: encodeValue(argument, ARGUMENT),
+      options,
+    };
+    const way = this.#wayTo(id);
     const stream: Stream = { opened: null };
     let last: { readonly answer: unknown } | null = null;
     try {
@@ -211,7 +203,7 @@ export class Router implements RouterPort, Backend, Admission {
       while (this.isOpen) {
         if (this.view.refusal !== undefined)
           await waitUntil(this, () => this.view.refusal === undefined, { signal });
-        const answer = await route.request(request, { signal, stream });
+        const answer = await way.request(request, { signal, stream });
         if (options.distinct === true) {
           if (last !== null && differingPaths(last.answer, decodeValue(answer), 1).length === 0) continue;
           last = { answer: decodeValue(answer) };
@@ -221,7 +213,7 @@ export class Router implements RouterPort, Backend, Admission {
     } catch (error) {
       if (this.isOpen) throw error;
     } finally {
-      route.endStream(stream);
+      way.endStream(stream);
     }
     if (this.failure !== null) throw this.failure;
   }
@@ -241,7 +233,7 @@ export class Router implements RouterPort, Backend, Admission {
     this.failure = failure;
     this.waiters.wake();
     if (failure === null)
-      await this.waiters.until(() => this.#waitingBytes === 0, { at: this.clock.now() + CLOSE_MS });
-    for (const route of this.routes) route.close(this.#closed());
+      await this.waiters.until(() => this.#memory.isIdle, { at: this.clock.now() + CLOSE_MS });
+    for (const way of this.ways) way.close(this.#closed());
   }
 }

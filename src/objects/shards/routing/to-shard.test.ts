@@ -1,44 +1,33 @@
 // What a caller is told when a copy refuses its call. The search of shards checks only the class of the error.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ManualClock } from "../../../../test/support/wal-life.js";
 import { NoSpace } from "../../../index.js";
 import { encodeRefusal } from "../../machine/formats/value.js";
+import { MemoryLimit } from "../../node/calls/memory-limit.js";
 import type { Verdict } from "../mesh/messages.js";
 import { NO_VIEW, type View } from "../mesh/view.js";
-import { Route } from "./to-shard.js";
+import { ToShard } from "./to-shard.js";
 
 /** Node 2 has the only copy of shard 1, and refuses the second attempt. */
 function callAfter(firstVerdict: Verdict): Promise<unknown> {
   const clock = new ManualClock();
   const options = { clock, electionMs: 500, requestTimeoutMs: 5000, nextNumber: () => 7 };
-  const route = new Route(1, { ...options, hub: { send() {} } });
+  const way = new ToShard(1, { ...options, memory: new MemoryLimit(1 << 20), hub: { send() {} } });
   const copy = { node: 2, id: 1, leader: 1, ballot: 1, isServing: true, identity: { run: 1 } };
   const shards = [{ copies: [] }, { copies: [copy] }];
-  route.onView({
+  way.onView({
     ...NO_VIEW,
     stage: "formed",
     nodes: new Map([[2, { connection: 1 }]]),
     shards,
   } as unknown as View);
-  const ticket = { node: 1, incarnation: 1, number: 1, settled: 0 };
-  const call = route.request(
-    {
-      kind: "call",
-      id: "cart/ada",
-      command: "add",
-      argument: "tea",
-      once: "",
-      ticket,
-      isRetry: false,
-      caller: null,
-    },
-    {},
-  );
+  const call = way.call({ id: "cart/ada", command: "add", argument: "tea", once: "" }, undefined);
   const reply = { kind: "reply", shard: 1, number: 7 } as const;
-  route.receive(2, { ...reply, verdict: firstVerdict, value: "no leader" });
+  way.receive(2, { ...reply, verdict: firstVerdict, value: "no leader" });
   clock.advance(100);
-  route.receive(2, { ...reply, verdict: "failed", value: encodeRefusal(new NoSpace("the disk is full")) });
+  way.receive(2, { ...reply, verdict: "failed", value: encodeRefusal(new NoSpace("the disk is full")) });
   return call;
 }
 

@@ -1,26 +1,34 @@
-// The way to one shard: sends each request to the best copy, and again to another until it has an answer.
-// Rule: a call fails with anything but `OutcomeUnknown` only if every attempt is known to have had no effect (H6).
-import { assert } from "../../../base/assert.js";
+// The way of a call with several shards: it goes to the best copy of its shard, and again to another until it has an
+// answer. Reads and watches take the same way. `node/calls/open-calls.ts` has the whole path.
+
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { Renewal } from "../../../base/renewal.js";
-import { NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
-import { decodeRefusal, type EncodedValue } from "../../machine/formats/value.js";
+import { NoSpace, Unavailable } from "../../../library/replica/calls/errors.js";
+import { decodeRefusal, type EncodedValue, memoryFor } from "../../machine/formats/value.js";
 import { describeId } from "../../machine/ids.js";
+import type { Call } from "../../machine/operations.js";
 import { revived } from "../../machine/revived.js";
+import {
+  CHECK_MS,
+  type EncodedCall,
+  encodeCall,
+  type Failure,
+  type OpenCall,
+  OpenCalls,
+  type OpenCallsOptions,
+  type Way,
+} from "../../node/calls/open-calls.js";
 import type { HubPort, ReplyMessage, Request } from "../mesh/messages.js";
 import type { CopyReport, NodeId } from "../mesh/reports.js";
 import { connectedNode, entryFor, NO_VIEW, type View } from "../mesh/view.js";
 
-/** How often the waiting requests are checked for timeouts. */
-const CHECK_MS = 50;
 const NEVER = Number.POSITIVE_INFINITY;
 
-export interface RouteOptions {
+export interface ToShardOptions extends OpenCallsOptions {
   readonly hub: Pick<HubPort, "send">;
   readonly clock: Clock;
   readonly electionMs: number;
-  readonly requestTimeoutMs: number;
   /** No two requests of a node have the same, even across restarts. */
   nextNumber(): number;
 }
@@ -37,6 +45,8 @@ export interface Stream {
 }
 
 export interface RequestOptions {
+  /** The request holds this much of the memory limit while it waits. Default: 0. */
+  readonly bytes?: number;
   readonly signal?: CancelSignal | undefined;
   /** A copy may be able to answer without a leader. */
   readonly mayBeStale?: boolean;
@@ -44,51 +54,48 @@ export interface RequestOptions {
   readonly stream?: Stream;
 }
 
-interface Pending {
-  readonly request: Request;
+export type OtherRequest = Exclude<Request, { kind: "call" }>;
+
+interface Details {
+  readonly request: EncodedCall | OtherRequest;
   readonly options: RequestOptions;
-  readonly deadline: number;
-  readonly resolve: (value: EncodedValue) => void;
-  readonly reject: (error: unknown) => void;
-  onAbort: (() => void) | null;
-  /** All attempts share it, so that a late answer still counts. Each new stream gets its own. */
+  /** All attempts share this number, so that a late answer still counts. Each new stream gets its own. */
   number: number;
-  /** Null exactly while it is among the unsent requests, and waits for a copy. */
-  attempt: Attempt | null;
-  /** When the present attempt times out. */
+  /** The present attempt is withdrawn at this time, unless it has been answered. */
   retryAt: number;
   /** It doubles with every attempt that gets no answer. */
   attemptTimeoutMs: number;
-  /** An earlier attempt has ended without a verdict. */
-  isInDoubt: boolean;
-  /** Why the last attempt has failed. */
-  reason: string;
 }
 
-export class Route {
+type ShardCall = OpenCall<Details, Attempt>;
+
+const NO_OPTIONS: RequestOptions = {};
+
+export class ToShard implements Way<Details, Attempt> {
   readonly #shard: number;
-  readonly #options: RouteOptions;
-  /** By number. Streams are kept separately, because there may be many, and they need no timer. */
-  #sent = new Map<number, Pending>();
-  readonly #streams = new Map<number, Pending>();
+  readonly #options: ToShardOptions;
+  readonly #calls: OpenCalls<Details, Attempt>;
+  /** A call with a deadline is here under its number, from its first attempt until it is closed. */
+  #sent = new Map<number, ShardCall>();
+  /** A stream is here under its number only while it has an attempt, because a late value must not count. */
+  readonly #streams = new Map<number, ShardCall>();
   readonly #renewal = new Renewal();
-  readonly #unsent = new Set<Pending>();
-  /** Until when a node that has failed a request comes last. */
+  /** A node that has failed a request is chosen last, until the time that it has here. */
   readonly #avoided = new Map<NodeId, number>();
   #view = NO_VIEW;
-  /** All copies on connected nodes. */
+  /** These are the shard's copies on the nodes that are connected in `#view`. */
   #copies: readonly CopyReport[] = [];
-  /** Those that serve. The leader is first: calls share its batches, and it learns first what is chosen. */
+  /** These are the copies that serve. The leader is first, because it learns first what is chosen. */
   #serving: readonly CopyReport[] = [];
-  /** What matters of these for sending, as text. While it stays the same, so do all attempts. */
+  /** This text has all that sending depends on in `#serving`. While it stays the same, so do all attempts. */
   #ranking = "";
-  /** A node that has answered a call since the last check; 0 if none has. */
+  /** This node has answered a command since the last check. It is 0 if none has. */
   #answering: NodeId = 0;
-  #timer: unknown = null;
 
-  constructor(shard: number, options: RouteOptions) {
+  constructor(shard: number, options: ToShardOptions) {
     this.#shard = shard;
     this.#options = options;
+    this.#calls = new OpenCalls(this, options);
   }
 
   onView(view: View): void {
@@ -107,14 +114,14 @@ export class Route {
     const best = this.#serving[0];
     const hasMoved = best !== undefined && best.leader !== 0 && best.node !== formerBest;
     if (hasMoved) this.#avoided.clear();
-    for (const pending of [...this.#sent.values(), ...this.#streams.values()]) {
-      const { attempt } = pending;
+    for (const call of [...this.#sent.values(), ...this.#streams.values()]) {
+      const { attempt } = call;
       if (attempt === null) continue;
-      const hasLostLeader = hasMoved && attempt.node !== best.node && !this.#isForOwnCopy(pending);
-      if (!this.#canBeAnswered(attempt) || hasLostLeader || !this.#mayStay(pending, attempt))
-        this.#withdraw(pending, true);
+      const hasLostLeader = hasMoved && attempt.node !== best.node && !this.#isForOwnCopy(call);
+      if (!this.#canBeAnswered(attempt) || hasLostLeader || !this.#mayStay(call, attempt))
+        this.#withdraw(call, true);
     }
-    for (const pending of [...this.#unsent]) this.#send(pending);
+    for (const call of [...this.#calls.unsent]) this.#attempt(call);
   }
 
   /** Whether an attempt can still get an answer, from a copy that is not cut off from the others. */
@@ -126,35 +133,29 @@ export class Route {
     return best.leader === 0 || (copy.leader !== 0 && copy.ballot === best.ballot);
   }
 
-  request(request: Request, options: RequestOptions): Promise<EncodedValue> {
-    const { clock, requestTimeoutMs, electionMs } = this.#options;
-    const { signal, stream } = options;
-    if (signal?.aborted) return Promise.reject(signal.reason);
+  /** Resolves with the command's result. Like `request`, it throws if the call is not admitted. */
+  call(call: Call, signal: CancelSignal | undefined): Promise<unknown> {
+    const encoded = encodeCall(call);
+    const details = this.#detailsOf(encoded, NO_OPTIONS);
+    return this.#calls.open("write", details, memoryFor(encoded.argument), signal);
+  }
+
+  request(request: OtherRequest, options: RequestOptions): Promise<EncodedValue> {
+    const { bytes = 0, signal, stream } = options;
+    const kind = stream !== undefined ? "stream" : request.kind === "task" ? "write" : "read";
+    return this.#calls.open(kind, this.#detailsOf(request, options), bytes, signal) as Promise<EncodedValue>;
+  }
+
+  #detailsOf(request: Details["request"], options: RequestOptions): Details {
+    return { request, options, number: 0, retryAt: NEVER, attemptTimeoutMs: 2 * this.#options.electionMs };
+  }
+
+  send(call: ShardCall): void {
     if (this.#renewal.isDue(this.#sent.size)) this.#sent = new Map(this.#sent);
-    return new Promise((resolve, reject) => {
-      const deadline = stream === undefined ? clock.now() + requestTimeoutMs : NEVER;
-      const pending: Pending = {
-        request,
-        options,
-        deadline,
-        resolve,
-        reject,
-        onAbort: null,
-        number: 0,
-        attempt: null,
-        retryAt: NEVER,
-        attemptTimeoutMs: 2 * electionMs,
-        isInDoubt: false,
-        reason: "",
-      };
-      if (signal) {
-        pending.onAbort = () => this.#giveUp(pending, signal.reason, "aborted after the command was sent");
-        signal.addEventListener("abort", pending.onAbort);
-      }
-      const opened = stream?.opened && this.#canBeAnswered(stream.opened) ? stream.opened : null;
-      if (opened !== null && this.#mayStay(pending, opened)) this.#post(pending, opened, { kind: "next" });
-      else this.#send(pending);
-    });
+    const opened = call.details.options.stream?.opened;
+    if (opened && this.#canBeAnswered(opened) && this.#mayStay(call, opened))
+      this.#post(call, opened, { kind: "next" });
+    else this.#attempt(call);
   }
 
   endStream(stream: Stream): void {
@@ -164,40 +165,28 @@ export class Route {
     this.#options.hub.send(node, { kind: "request", shard: this.#shard, number, request: { kind: "end" } });
   }
 
-  #send(pending: Pending): void {
-    assert(
-      pending.attempt === null,
-      "an attempt is withdrawn, and its doubt noted, before the next one is sent",
-    );
-    const { request, options, isInDoubt } = pending;
-    const { stream } = options;
-    const node = this.#stuckIn(pending) ? undefined : this.#choose(pending);
+  /** Leaves the call unsent if no copy can take it. */
+  #attempt(call: ShardCall): void {
+    const { details } = call;
+    const { stream } = details.options;
+    const node = this.#stuckIn(call) ? undefined : this.#choose(call);
     if (stream !== undefined) this.endStream(stream);
-    this.#checkLater();
-    if (node === undefined) {
-      this.#unsent.add(pending);
-      return;
-    }
-    if (pending.number === 0 || stream !== undefined) pending.number = this.#options.nextNumber();
-    const attempt = { node, connection: connectedNode(this.#view, node).connection, number: pending.number };
-    if (this.#unsent.size > 0) this.#unsent.delete(pending);
+    if (node === undefined) return;
+    const number = details.number === 0 || stream !== undefined ? this.#options.nextNumber() : details.number;
+    const attempt = { node, connection: connectedNode(this.#view, node).connection, number };
     if (stream !== undefined) stream.opened = attempt;
-    pending.retryAt = this.#options.clock.now() + pending.attemptTimeoutMs;
-    this.#post(
-      pending,
-      attempt,
-      request.kind === "call" && isInDoubt ? { ...request, isRetry: true } : request,
-    );
+    details.retryAt = this.#options.clock.now() + details.attemptTimeoutMs;
+    this.#post(call, attempt, details.request);
   }
 
   /** The copy whose thread the same query is blocking. */
-  #stuckIn({ request }: Pending): CopyReport | undefined {
+  #stuckIn({ details: { request } }: ShardCall): CopyReport | undefined {
     if (request.kind !== "query" && request.kind !== "watch") return undefined;
     return this.#copies.find(({ stuck }) => stuck?.id === request.id && stuck.query === request.query);
   }
 
   /** A node that has a copy answers its own reads, with its own program, for as long as that copy can. */
-  #isForOwnCopy({ request, options }: Pending): boolean {
+  #isForOwnCopy({ details: { request, options } }: ShardCall): boolean {
     const { self } = this.#view;
     const own = this.#serving.find(({ node }) => node === self);
     if (own === undefined || this.#avoided.has(self)) return false;
@@ -207,17 +196,17 @@ export class Route {
   }
 
   /** A stream comes to this node's copy as soon as that can take it, and leaves it for the leader if it is full. */
-  #mayStay(pending: Pending, { node }: Attempt): boolean {
+  #mayStay(call: ShardCall, { node }: Attempt): boolean {
     const { self } = this.#view;
-    if (pending.options.stream === undefined) return true;
-    if (node !== self) return !this.#isForOwnCopy(pending);
+    if (call.details.options.stream === undefined) return true;
+    if (node !== self) return !this.#isForOwnCopy(call);
     return this.#serving.every((copy, rank) => copy.node !== self || copy.isFull !== true || rank === 0);
   }
 
   /** Without a leader, a call stays here, where it can still fail without any doubt. */
-  #choose(pending: Pending): NodeId | undefined {
-    const { mayBeStale = false } = pending.options;
-    if (this.#isForOwnCopy(pending)) return this.#view.self;
+  #choose(call: ShardCall): NodeId | undefined {
+    const { mayBeStale = false } = call.details.options;
+    if (this.#isForOwnCopy(call)) return this.#view.self;
     let chosen: NodeId | undefined;
     let earliest = NEVER;
     for (const { node, leader } of this.#serving) {
@@ -231,100 +220,89 @@ export class Route {
     return chosen;
   }
 
-  #post(pending: Pending, attempt: Attempt, request: Request): void {
+  #post(call: ShardCall, attempt: Attempt, wanted: Details["request"]): void {
     const { node, number } = attempt;
-    pending.attempt = attempt;
-    pending.number = number;
-    (pending.options.stream === undefined ? this.#sent : this.#streams).set(number, pending);
+    const view = this.#view;
+    this.#calls.begin(call, attempt);
+    call.details.number = number;
+    (call.kind === "stream" ? this.#streams : this.#sent).set(number, call);
+    const request =
+      wanted.kind === "call" ? this.#calls.taskOf(call, wanted, view.self, view.incarnation, null) : wanted;
     this.#options.hub.send(node, { kind: "request", shard: this.#shard, number, request });
   }
 
   receive(from: NodeId, { number, verdict, value }: ReplyMessage): void {
-    const pending = this.#sent.get(number) ?? this.#streams.get(number);
-    if (pending === undefined) return;
+    const call = this.#sent.get(number) ?? this.#streams.get(number);
+    if (call === undefined) return;
     if (verdict === "done") {
-      if (pending.request.kind === "call") this.#answering = from;
-      this.#forget(pending);
-      pending.resolve(value);
+      this.#onDone(from, call, value);
       return;
     }
-    if (pending.attempt?.node !== from) return;
-    this.#withdraw(pending, verdict === "unknown");
+    if (call.attempt?.node !== from) return;
+    this.#withdraw(call, verdict === "unknown");
     if (verdict === "failed") {
       const error = revived(decodeRefusal(value as Uint8Array));
       if (error instanceof NoSpace)
         error.message = `node ${from} refused a call to shard ${this.#shard}: ${error.message}`;
-      this.#giveUp(pending, error, `the command may have been executed; its retry failed: ${error.message}`);
-    } else this.#avoid(from, pending, String(value));
+      this.#calls.refuse(call, error);
+    } else this.#avoid(from, call, String(value));
   }
 
-  #avoid(node: NodeId, pending: Pending, reason: string): void {
-    pending.reason = `node ${node}: ${reason}`;
+  #onDone(from: NodeId, call: ShardCall, value: EncodedValue): void {
+    if (call.details.request.kind === "call") {
+      this.#answering = from;
+      this.#calls.answer(call, value);
+    } else {
+      this.#calls.close(call);
+      call.resolve(value);
+    }
+  }
+
+  #avoid(node: NodeId, call: ShardCall, reason: string): void {
+    call.reason = `node ${node}: ${reason}`;
     this.#avoided.set(node, this.#options.clock.now() + 4 * this.#options.electionMs);
   }
 
-  /** Stops waiting for the present attempt. */
-  #withdraw(pending: Pending, mayHaveEffect: boolean): void {
-    this.#streams.delete(pending.number);
-    pending.attempt = null;
-    pending.isInDoubt ||= mayHaveEffect;
-    this.#unsent.add(pending);
-    this.#checkLater();
+  #withdraw(call: ShardCall, mayHaveEffect: boolean): void {
+    this.#streams.delete(call.details.number);
+    this.#calls.withdraw(call, mayHaveEffect);
   }
 
-  #forget(pending: Pending): void {
-    const { attempt, number, onAbort, options } = pending;
-    if (attempt === null) this.#unsent.delete(pending);
-    if (!this.#sent.delete(number)) this.#streams.delete(number);
-    if (onAbort !== null) options.signal?.removeEventListener("abort", onAbort);
+  onClosing({ kind, details }: ShardCall): void {
+    (kind === "stream" ? this.#streams : this.#sent).delete(details.number);
   }
 
-  /** `doubt` is the message if it is a call that may have been executed. */
-  #giveUp(pending: Pending, error: unknown, doubt: string): void {
-    const { kind } = pending.request;
-    const mayHaveRun =
-      (kind === "call" || kind === "task") && (pending.isInDoubt || pending.attempt !== null);
-    this.#forget(pending);
-    pending.reject(mayHaveRun ? new OutcomeUnknown(doubt) : error);
-  }
-
-  #checkLater(): void {
-    const { clock } = this.#options;
-    this.#timer ??= clock.at(clock.now() + CHECK_MS, this.#check);
-  }
-
-  readonly #check = (): void => {
-    const now = this.#options.clock.now();
+  check(now: number): void {
     for (const [node, until] of this.#avoided) if (until <= now) this.#avoided.delete(node);
-    for (const pending of this.#sent.values()) this.#withdrawIfLate(pending, now);
-    for (const pending of [...this.#unsent]) this.#sendOrGiveUp(pending, now);
+    for (const call of this.#sent.values()) this.#withdrawIfLate(call, now);
+    for (const call of [...this.#calls.unsent]) this.#attemptOrGiveUp(call, now);
     this.#answering = 0;
-    this.#timer = null;
-    if (this.#sent.size + this.#unsent.size + this.#avoided.size > 0) this.#checkLater();
-  };
+    if (this.#avoided.size > 0) this.#calls.checkLater();
+  }
 
-  #withdrawIfLate(pending: Pending, now: number): void {
-    const { attempt } = pending;
+  #withdrawIfLate(call: ShardCall, now: number): void {
+    const { attempt, details } = call;
     if (attempt === null) return;
     // A copy that executes other calls is only busy, and must not be given the same work again.
-    if (attempt.node === this.#answering) pending.retryAt = now + pending.attemptTimeoutMs;
-    if (Math.min(pending.retryAt, pending.deadline) > now) return;
-    this.#avoid(attempt.node, pending, "no answer");
-    this.#withdraw(pending, true);
-    pending.attemptTimeoutMs *= 2;
+    if (attempt.node === this.#answering) details.retryAt = now + details.attemptTimeoutMs;
+    if (Math.min(details.retryAt, call.deadline) > now) return;
+    this.#avoid(attempt.node, call, "no answer");
+    this.#withdraw(call, true);
+    details.attemptTimeoutMs *= 2;
   }
 
-  #sendOrGiveUp(pending: Pending, now: number): void {
-    const blocked = this.#stuckIn(pending);
+  #attemptOrGiveUp(call: ShardCall, now: number): void {
     // An attempt at the last moment would only turn a clear failure into an unknown outcome.
-    if (pending.deadline - now > CHECK_MS && blocked?.phase !== "failed") {
-      this.#send(pending);
-      return;
-    }
+    if (call.deadline - now > CHECK_MS && this.#stuckIn(call)?.phase !== "failed") this.#attempt(call);
+    else this.#calls.fail(call, this.whyLate(call));
+  }
+
+  whyLate(call: ShardCall): Failure {
+    const blocked = this.#stuckIn(call);
     const text = blocked?.stuck
       ? `the query ${blocked.stuck.query} of ${describeId(blocked.stuck.id)} has not returned on node ${blocked.node}, so no other copy is asked`
-      : `shard ${this.#shard} is unavailable: ${this.problem ?? pending.reason}`;
-    this.#giveUp(pending, new Unavailable(text), text);
+      : `shard ${this.#shard} is unavailable: ${this.problem ?? call.reason}`;
+    return { error: new Unavailable(text), doubt: text };
   }
 
   /** Why the shard is unreachable; null if it is not. */
@@ -333,9 +311,7 @@ export class Route {
   }
 
   close(error: Error): void {
-    for (const pending of [...this.#sent.values(), ...this.#streams.values(), ...this.#unsent])
-      this.#giveUp(pending, error, `${error.message}, and the outcome is not known`);
-    this.#options.clock.cancel(this.#timer ?? undefined);
+    this.#calls.failAll({ error, doubt: `${error.message}, and the outcome is not known` });
   }
 }
 

@@ -39,7 +39,7 @@ export class ThreadPort<Own, Other> {
   readonly #waiting = new Map<number, Waiting>();
   readonly #outbox: Item[] = [];
   #lastNumber = 0;
-  /** Why the other thread is gone; null while it is not. */
+  /** This says why the other thread is gone, and is null until it is. */
   #ending: Error | null = null;
 
   constructor(

@@ -163,7 +163,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       if (signal?.aborted) abort();
       signal?.addEventListener("abort", abort);
       await answer.finally(() => signal?.removeEventListener("abort", abort));
-      const serves = (): boolean => router.routes.some(({ problem }) => problem === null);
+      const serves = (): boolean => router.ways.some(({ problem }) => problem === null);
       await waitUntil(router, () => stall !== "" || serves(), { signal });
       if (stall !== "" && !serves()) throw new Unavailable(`no shard serves: ${stall}`);
     },
