@@ -24,6 +24,8 @@ export const DUE = "due";
 const FILE = join(ROOT, "verify/mutants/catches.txt");
 const HEADER =
   "# Written by `npm run mutants`: planted bug | what caught it | CPU seconds | hash of the bug and its files";
+/** Moving a file changes the imports of many others, but not what they do. */
+const IMPORTS = /^\s*import [^;]* from "[^"]*";\s*/gm;
 const SEPARATOR = " | ";
 
 export function readCatches(file = FILE): Catches {
@@ -52,7 +54,7 @@ export function writeCatches(catches: Catches, mutants: readonly Mutant[], file 
 /** A hash of the bug, the source files that it is planted in, and its tests. */
 export function sourcesOf({ what, ...mutant }: Mutant, read = readText): string {
   const files = [mutant, ...(mutant.also ?? [])].map(({ file }) => file).concat(mutant.tests ?? []);
-  const text = JSON.stringify([mutant, files.map((file) => read(file))]);
+  const text = JSON.stringify([mutant, files.map((file) => read(file).replace(IMPORTS, ""))]);
   return createHash("sha256").update(text).digest("hex").slice(0, 12);
 }
 
