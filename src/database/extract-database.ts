@@ -1,5 +1,5 @@
 // Turns a backup into an ordinary SQLite file.
-import { withBackup } from "../library/node/embedded-storage.js";
+import { withBackup } from "../library/for-products/storage.js";
 import { extractDatabase as extractOtherForm } from "../sqlite/shared/extract-database.js";
 import { writeNewFile } from "../sqlite/shared/files/new-file.js";
 import { ChunkReader } from "./pages/files/chunk-reader.js";

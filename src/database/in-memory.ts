@@ -5,8 +5,9 @@ import {
   checkReplica,
   type OwnOptions,
   type ReplicaOptions,
-} from "../library/create-replica.js";
-import type { ReplicaStorage, StorageFile } from "../library/replica/custom/storage.js";
+  type ReplicaStorage,
+  type StorageFile,
+} from "../library/for-products/replicas.js";
 import { type Inspection, inspect } from "./engine/inspection.js";
 import { sqliteModule } from "./engine/sqlite-module.js";
 import { LONE_OPTIONS, OF_CLUSTERS } from "./lone-replica.js";

@@ -1,9 +1,14 @@
 // A database that is opened without the options of a cluster has one replica, and no port. Options never change the
 // members of a cluster that exists, so a start that tries this is refused: it would serve alone, or wait for good.
-import type { ReplicaOptions } from "../library/create-replica.js";
-import { NODE_PLATFORM, type Platform } from "../library/node/platform.js";
-import type { ReplicaNetwork } from "../library/replica/custom/network.js";
-import { DataDirectoryError, readStored, type StoredIdentity } from "../library/wal/identity.js";
+
+import { DataDirectoryError } from "../library/for-products/errors.js";
+import {
+  NODE_PLATFORM,
+  type Platform,
+  type ReplicaNetwork,
+  type ReplicaOptions,
+} from "../library/for-products/replicas.js";
+import { readStored, type StoredIdentity } from "../library/for-products/storage.js";
 
 type Options = Omit<ReplicaOptions<never>, "machine">;
 

@@ -1,6 +1,6 @@
 // The metrics of a database, beside those of its replica. Several databases in a process can share a registry.
 import { type ScrapedMetric, type Series, scrapedHistogram, scrapedMetric } from "../base/scraped-metric.js";
-import type { MetricsRegistry } from "../library/api/fill-registry.js";
+import type { MetricsRegistry } from "../library/for-products/replicas.js";
 import type { Context } from "./sessions/context.js";
 
 const fleets = new WeakMap<MetricsRegistry, Fleet>();

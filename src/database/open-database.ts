@@ -4,17 +4,18 @@
 import { resolve } from "node:path";
 import { checkKnown } from "../base/known-options.js";
 import { MAX_TIMER_MS } from "../base/timer-limit.js";
-import { type EmbeddedReplica, embed } from "../library/api/embed.js";
+import { shown } from "../library/for-products/files.js";
 import {
   type CheckedReplica,
   checkReplica,
+  type EmbeddedReplica,
+  embed,
   type OwnOptions,
+  REPLICA_OPTIONS,
+  type ReplicaEvents,
   type ReplicaOptions,
   startReplica,
-} from "../library/create-replica.js";
-import { shown } from "../library/node/option-values.js";
-import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
-import type { ReplicaEvents } from "../library/replica/status.js";
+} from "../library/for-products/replicas.js";
 import { facadeOf } from "../sqlite/shared/api/facade.js";
 import {
   type DatabaseListener,

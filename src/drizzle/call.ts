@@ -1,6 +1,6 @@
 // The command or query that is running. Statements look it up here, so one that is kept belongs to no replica.
-import { MachineMismatch } from "../library/machine/machine.js";
-import type { CommandContext } from "../library/machine/named-functions.js";
+import { MachineMismatch } from "../library/for-products/errors.js";
+import type { CommandContext } from "../library/for-products/machines.js";
 import type { SqlDatabase } from "../sqlite/named-commands/sql-database.js";
 import type { Tables } from "./tables.js";
 

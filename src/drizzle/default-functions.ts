@@ -3,7 +3,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { getTableName, type Table } from "drizzle-orm";
 import { Random } from "../base/random.js";
-import type { CommandContext } from "../library/machine/named-functions.js";
+import type { CommandContext } from "../library/for-products/machines.js";
 import { getTableColumns } from "./internals.js";
 
 /** Enough to catch a function that tosses a coin. */

@@ -2,16 +2,16 @@
 import { is } from "drizzle-orm";
 import { SQLiteTable } from "drizzle-orm/sqlite-core";
 import { checkKnown } from "../base/known-options.js";
-import type {
-  AnyFunctions,
-  CallOf,
-  CheckedCommands,
-  CheckedNames,
-  CommandContext,
-  CommandFunctions,
-  QueryFunctions,
-} from "../library/machine/named-functions.js";
-import { checkSynchronous } from "../library/machine/synchronous.js";
+import {
+  type AnyFunctions,
+  type CallOf,
+  type CheckedCommands,
+  type CheckedNames,
+  type CommandContext,
+  type CommandFunctions,
+  checkSynchronous,
+  type QueryFunctions,
+} from "../library/for-products/machines.js";
 import type { SqlDatabase } from "../sqlite/named-commands/sql-database.js";
 import {
   type SqliteMachine,

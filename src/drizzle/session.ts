@@ -8,7 +8,7 @@ import type {
 } from "drizzle-orm";
 import type { BaseSQLiteDatabase, SelectedFieldsOrdered, SQLiteExecuteMethod } from "drizzle-orm/sqlite-core";
 import { messageOf } from "../base/thrown.js";
-import { checkSynchronous, isPromise } from "../library/machine/synchronous.js";
+import { checkSynchronous, isPromise } from "../library/for-products/machines.js";
 import type { RunResult, SqlStatement, SqlValue } from "../sqlite/named-commands/sql-database.js";
 import { type Call, runningCall, stopReplica } from "./call.js";
 import type { Dialect } from "./dialect.js";

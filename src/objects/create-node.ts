@@ -1,15 +1,15 @@
 // Starts a node: a replica whose state machine has the program's objects, or its part of a cluster with shards.
 
 import { checkKnown } from "../base/known-options.js";
+import { libraryWording } from "../library/for-products/errors.js";
 import {
   checkReplica,
+  NODE_PLATFORM,
   type OwnOptions,
+  REPLICA_OPTIONS,
   type ReplicaOptions,
   startReplica,
-} from "../library/create-replica.js";
-import { libraryWording } from "../library/faults/wording.js";
-import { NODE_PLATFORM } from "../library/node/platform.js";
-import { REPLICA_OPTIONS } from "../library/node/replica-options.js";
+} from "../library/for-products/replicas.js";
 import { builtInDriver } from "../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "./machine/json-object.js";
 import { addBacklogMetrics } from "./node/metrics.js";

@@ -1,6 +1,6 @@
 // `declaredObject`: a `jsonObject` that the compiler checks against an interface of all types of objects. That cannot
 // be inferred, because the type of a command would depend on those of the commands that it names, and so on itself.
-import type { CheckedCommands, CheckedNames } from "../library/machine/named-functions.js";
+import type { CheckedCommands, CheckedNames } from "../library/for-products/machines.js";
 import type {
   EffectContext,
   JsonObject,

@@ -1,19 +1,21 @@
 // `synod/objects`: one replicated object for each room, cart or tenant.
 
-export { MachineMismatch } from "../library/machine/machine.js";
-export { ListenError } from "../library/node/network/listen-error.js";
 export {
+  BadBackup,
   Closed,
   CommandRefused,
   CommandTooLarge,
+  DataDirectoryError,
+  MachineMismatch,
+  MemberError,
+  type MemberErrorCode,
+  MemberRemoved,
   NoSpace,
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "../library/replica/calls/errors.js";
-export { MemberError, type MemberErrorCode, MemberRemoved } from "../library/replica/members/member-error.js";
-export { BadBackup } from "../library/replica/snapshots/bad-backup.js";
-export { DataDirectoryError } from "../library/wal/data-directory-error.js";
+} from "../library/for-products/errors.js";
+export { ListenError } from "../library/for-products/replicas.js";
 export { createNode, type ModuleNodeOptions, type NodeOptions, type TypesIn } from "./create-node.js";
 export {
   type DeclaredContext,

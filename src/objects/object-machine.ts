@@ -5,10 +5,14 @@ import { assert } from "../base/assert.js";
 import { crc32 } from "../base/crc32.js";
 import { mixNumber } from "../base/digest.js";
 import { encodeUtf8 } from "../base/utf8.js";
-import type { DurableState, StateMachine } from "../library/machine/machine.js";
-import { namedCommands } from "../library/machine/named-commands.js";
-import type { CallOf, CommandContext } from "../library/machine/named-functions.js";
-import { shown } from "../library/node/option-values.js";
+import { shown } from "../library/for-products/files.js";
+import {
+  type CallOf,
+  type CommandContext,
+  type DurableState,
+  namedCommands,
+  type StateMachine,
+} from "../library/for-products/machines.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../sqlite/shared/native/driver.js";
 import { LEGACY_COMMANDS, runsProgram } from "./legacy/logged-calls.js";
 import { DECODERS, type LogArguments, type LogName } from "./machine/formats/log.js";

@@ -1,8 +1,7 @@
 // The library's sentences as the program `synod` says them: with members, flags and commands.
 import { join } from "node:path";
 import { shellWord, synodCommand } from "../base/shell-words.js";
-import { inWording } from "../library/faults/sentence.js";
-import type { Newcomer, Wording } from "../library/faults/wording.js";
+import { inWording, type Newcomer, type Wording } from "../library/for-products/errors.js";
 
 /** How an operator knows the members. */
 export interface Names {

@@ -83,6 +83,11 @@ describe("tidy: how the checks fail", () => {
       "the library imports the server",
     );
     assert.equal(bad("src/client/a.ts", "../library/wire/a.js"), 1, "the client imports the library");
+    assert.equal(
+      bad("src/objects/a.ts", "../library/replica/replica.js"),
+      1,
+      "a product reaches into the engine",
+    );
     assert.equal(bad("src/library/a.ts", "../transport/grpc/a.js"), 1, "the library imports gRPC");
     assert.equal(bad("src/cli/a.ts", "../../verify/sim/a.js"), 1, "a product imports the simulator");
     assert.equal(bad("src/base/a.ts", "../../test/a.js"), 1, "a product imports a test");

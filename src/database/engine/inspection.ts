@@ -1,7 +1,7 @@
 // Examines a plain SQLite file: a backup, or one that a cluster is to start from. An error says what is wrong with
 // "it". Rule: what is written depends only on the file, because each replica imports it by itself.
 
-import { decodeProgress } from "../../library/machine/progress.js";
+import { decodeProgress } from "../../library/for-products/machines.js";
 import { HELD_TABLES } from "../../sqlite/shared/files/held-table.js";
 import { notingOf, toolTableOf } from "../../sqlite/shared/migrations/tool-tables.js";
 import { quoted } from "../../sqlite/shared/native/connection.js";

@@ -1,7 +1,7 @@
 // The state machine of `openDatabase`. It knows no SQL: its commands patch the blocks of a file, and their result says
 // whether they were applied. It has no queries, because connections read pinned snapshots through `Pages`.
-import type { Stamp, StateMachine } from "../../library/machine/machine.js";
-import type { Replica } from "../../library/replica/replica.js";
+import type { Stamp, StateMachine } from "../../library/for-products/machines.js";
+import type { Replica } from "../../library/for-products/replicas.js";
 import { decodeEntry, type Entry, encodeEntry } from "./changes/entry.js";
 import { digestOf } from "./saved/summary.js";
 import { PageStore, type StoreOptions } from "./store.js";

@@ -1,8 +1,8 @@
 // All that the sessions use of a replica's pages, in the main thread: they pin a snapshot, read its blocks, and commit
 // what an overlay has changed. docs/internals/database.md has the rules that comments in this folder cite by number.
 import { assert } from "../../base/assert.js";
-import { StateCorrupt } from "../../library/machine/machine.js";
-import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
+import { StateCorrupt } from "../../library/for-products/errors.js";
+import { WitnessMachine } from "../../library/for-products/replicas.js";
 import type { BlockSource, Snapshot } from "./blocks.js";
 import type { ScratchDisk, TemporaryFile } from "./files/disk.js";
 import { type PageReplica, storeOf } from "./machine.js";

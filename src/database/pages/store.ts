@@ -5,14 +5,9 @@ import { formatSize } from "../../base/byte-size.js";
 import type { CancelSignal } from "../../base/cancel.js";
 import { noSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
-import {
-  type DurableState,
-  type ScrubStep,
-  StateClosed,
-  StateCorrupt,
-  type StatePlace,
-} from "../../library/machine/machine.js";
-import { SQLITE_MAGIC } from "../../library/node/database-file.js";
+import { StateClosed, StateCorrupt } from "../../library/for-products/errors.js";
+import { SQLITE_MAGIC } from "../../library/for-products/files.js";
+import type { DurableState, ScrubStep, StatePlace } from "../../library/for-products/machines.js";
 import { released, type Snapshot, Unreadable } from "./blocks.js";
 import type { Entry } from "./changes/entry.js";
 import { MalformedEntry } from "./changes/patches.js";

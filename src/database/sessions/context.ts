@@ -1,5 +1,5 @@
 // What all sessions of a replica share.
-import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
+import { WitnessMachine } from "../../library/for-products/replicas.js";
 import { refused } from "../../sqlite/shared/queries/sql-error.js";
 import type { SomeReplica } from "../../sqlite/shared/writers/some-replica.js";
 import { type GateAccess, WriteGate } from "../../sqlite/shared/writers/write-gate.js";

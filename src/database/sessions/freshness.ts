@@ -1,6 +1,7 @@
 // For the option `maxAgeMs`: whether this replica's state is known to be so fresh that it may be read without asking.
-import { pause, waitUntil } from "../../library/api/waiting.js";
-import { isBusy } from "../../library/replica/calls/errors.js";
+
+import { isBusy } from "../../library/for-products/errors.js";
+import { pause, waitUntil } from "../../library/for-products/replicas.js";
 import type { SomeReplica } from "../../sqlite/shared/writers/some-replica.js";
 import type { Pages } from "../pages/pages.js";
 

@@ -1,7 +1,7 @@
 // `watch`: calls a function again whenever a commit may have changed what it reads.
 // Rule: a needless run is allowed, and a missing one is not. So the version is noted before the function begins.
 import { type CancelSignal, interruptible } from "../../base/cancel.js";
-import { pause, waitUntil } from "../../library/api/waiting.js";
+import { pause, waitUntil } from "../../library/for-products/replicas.js";
 import { sqlErrorOf } from "../../sqlite/shared/queries/replica-errors.js";
 import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { NEW_STREAM } from "../engine/stream-values.js";

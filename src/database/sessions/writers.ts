@@ -1,7 +1,7 @@
 // The writers of `openDatabase`. Tasks that wait together travel to the worker in one message, and share an entry. They
 // consist of values alone, so they can run again if that entry is certain to have no effect.
 // Rule: no client learns of a result until its entry has been applied, or its base is known to be the latest state.
-import { OutcomeUnknown } from "../../library/replica/calls/errors.js";
+import { OutcomeUnknown } from "../../library/for-products/errors.js";
 import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { type WaitingBatch, WriterQueue } from "../../sqlite/shared/writers/writer-queue.js";
 import { sizeOf, type Task, type TaskResult } from "../threads/messages.js";

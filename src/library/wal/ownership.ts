@@ -10,7 +10,7 @@ import {
 } from "../../paxos/cluster/genesis.js";
 import type { ReplicaId } from "../../paxos/terms/ballot.js";
 import { REPLICA, say, type Words } from "../faults/sentence.js";
-import { plainToken } from "./shard-option.js";
+import { plainToken } from "../wire/shard-option.js";
 
 /** A cluster as described by the settings. */
 export type KnownCluster = Pick<ClusterConfig, "token" | "members">;
@@ -109,7 +109,7 @@ function differenceOf(claim: Claim, genesis: Uint8Array | null, owner: Owner): W
   if (given === undefined || known === null) {
     return say`but the configured members and token are those of cluster ${owner.clusterId}: correct them, ${WAY_OUT}`;
   }
-  // A member that joined may have been started with any token. The start has its own check of the option shards.
+  // A member that joined may have been started with any token. The start has its own check of what a product adds.
   if (plainToken(known.token) !== plainToken(given.token) && claim.cluster?.token !== given.token) {
     const [theirs, ours] = [known.token, given.token].map((token) => JSON.stringify(token));
     return say`whose token is ${theirs!}, not ${ours!}: correct it, ${WAY_OUT}`;

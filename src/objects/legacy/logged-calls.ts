@@ -1,8 +1,8 @@
 // Replays the log of Synod 0.4.0, which has calls in place of their outcomes: every copy runs the program for them.
 // Nothing writes these commands any more. Rule: each must change the state exactly as it did in that release (O3).
-import { stateIn } from "../../library/machine/json-state.js";
-import { MachineMismatch, StateCorrupt } from "../../library/machine/machine.js";
-import type { CommandContext } from "../../library/machine/named-functions.js";
+
+import { MachineMismatch, StateCorrupt } from "../../library/for-products/errors.js";
+import { type CommandContext, stateIn } from "../../library/for-products/machines.js";
 import { Draft } from "../machine/draft.js";
 import { decodeValue, type EncodedValue } from "../machine/formats/value.js";
 import type { Objects } from "../machine/objects.js";

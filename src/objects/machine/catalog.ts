@@ -1,7 +1,7 @@
 // The catalog: what the cluster has agreed on about each type of object. Rule: the stored shape of the objects follows
 // it, and not the program. `shapes.ts` says which programs may run on that shape.
 import { crc32 } from "../../base/crc32.js";
-import { stateBytes } from "../../library/machine/json-state.js";
+import { stateBytes } from "../../library/for-products/machines.js";
 
 export interface CatalogEntry {
   readonly version: number;

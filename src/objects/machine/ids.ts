@@ -1,6 +1,6 @@
 // The id of an object is its type, a slash and its key.
 import { EMPTY_DIGEST, mixByte } from "../../base/digest.js";
-import { shown } from "../../library/node/option-values.js";
+import { shown } from "../../library/for-products/files.js";
 
 const MOST_KEY_BYTES = 1024;
 

@@ -1,6 +1,6 @@
 // Reads what an operator wants to see: an object as it is stored, and the work that waits in a Paxos group.
 import { unreachable } from "../../base/assert.js";
-import { stateIn } from "../../library/machine/json-state.js";
+import { stateIn } from "../../library/for-products/machines.js";
 import {
   contentOf,
   DEAD_PREFIX,

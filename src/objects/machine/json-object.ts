@@ -7,7 +7,7 @@ import type {
   CheckedNames,
   CommandContext,
   QueryContext,
-} from "../../library/machine/named-functions.js";
+} from "../../library/for-products/machines.js";
 import type { ErrorFields } from "./formats/value.js";
 import { ObjectType } from "./object-type.js";
 

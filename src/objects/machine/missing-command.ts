@@ -1,5 +1,5 @@
 // The error for a call of a command that the leader's release does not have, as during a rollback.
-import { Unavailable } from "../../library/replica/calls/errors.js";
+import { Unavailable } from "../../library/for-products/errors.js";
 
 export function missingCommand(type: string, command: string): Unavailable {
   const error = new Unavailable(`the leader's program has no command ${command} of ${type}`);

@@ -1,9 +1,7 @@
 // The recording for many states. A function may keep a view of its state, for example across an `await`, and use it
 // after it has returned. Throwing then would end the process, because nobody awaits that code.
 // Rule: such a view leads to a copy, so reads work, and changes are reported and reach no object.
-import { copyOf } from "../../library/machine/copy.js";
-import { isObject, type Owner } from "../../library/machine/recording/journal.js";
-import { Recording } from "../../library/machine/recording/recording.js";
+import { copyOf, isObject, type Owner, Recording } from "../../library/for-products/machines.js";
 
 /** Gets the id of the object, or null if that is not known. */
 type OnLateChange = (id: string | null) => void;

@@ -1,12 +1,16 @@
 // A type of object as this program defines it, checked.
 import { checkKnown } from "../../base/known-options.js";
-import { checkFunctions } from "../../library/machine/json-options.js";
-import { checkData, treeOf } from "../../library/machine/json-value.js";
-import { isReservedName, NamedMethods } from "../../library/machine/named-calls.js";
-import { isPlain } from "../../library/machine/plain.js";
-import { checkSynchronous } from "../../library/machine/synchronous.js";
-import { versionsOf } from "../../library/machine/versions.js";
-import { shown } from "../../library/node/option-values.js";
+import { shown } from "../../library/for-products/files.js";
+import {
+  checkData,
+  checkFunctions,
+  checkSynchronous,
+  isPlain,
+  isReservedName,
+  NamedMethods,
+  treeOf,
+  versionsOf,
+} from "../../library/for-products/machines.js";
 import { encodeLimited } from "../store/records.js";
 import type { CatalogEntry } from "./catalog.js";
 

@@ -4,8 +4,8 @@
 
 import { assert, unreachable } from "../../base/assert.js";
 import { crc32 } from "../../base/crc32.js";
-import { StateClosed } from "../../library/machine/machine.js";
-import type { CommandContext } from "../../library/machine/named-functions.js";
+import { StateClosed } from "../../library/for-products/errors.js";
+import type { CommandContext } from "../../library/for-products/machines.js";
 import { withDelta } from "../store/delta.js";
 import type { ObjectStore } from "../store/store.js";
 import { applyWrite, type Batch, type BatchName, type Ending, type Rerun } from "./batch.js";

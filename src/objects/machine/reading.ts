@@ -1,7 +1,6 @@
 // Reads one object. If its shape is older than the program expects, a copy is migrated, and the state stays as it is.
 import { assert } from "../../base/assert.js";
-import { stateIn } from "../../library/machine/json-state.js";
-import type { QueryContext } from "../../library/machine/named-functions.js";
+import { type QueryContext, stateIn } from "../../library/for-products/machines.js";
 import type { Rows } from "../store/store.js";
 import { type CatalogEntry, shapeOf } from "./catalog.js";
 import { keyIn, typeIn } from "./ids.js";

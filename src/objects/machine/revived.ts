@@ -6,7 +6,7 @@ import {
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "../../library/replica/calls/errors.js";
+} from "../../library/for-products/errors.js";
 import { ObjectFailed } from "./object-failed.js";
 
 const CLASSES = new Map<string, { readonly prototype: object }>(

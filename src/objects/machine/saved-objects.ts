@@ -6,9 +6,14 @@ import type { CancelSignal } from "../../base/cancel.js";
 import { isNoSpace, noSpace } from "../../base/no-space.js";
 import { SINCE } from "../../base/protocol-versions.js";
 import { messageOf } from "../../base/thrown.js";
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
-import type { DurableState, ScrubStep, StatePlace } from "../../library/machine/machine.js";
-import { decodeProgress } from "../../library/machine/progress.js";
+import {
+  type DurableState,
+  decodeProgress,
+  type ScrubStep,
+  type StatePlace,
+  stateBytes,
+  stateIn,
+} from "../../library/for-products/machines.js";
 import { DatabaseFiles } from "../../sqlite/shared/files/database-files.js";
 import { localErrorOf, type SqliteDriver } from "../../sqlite/shared/native/driver.js";
 import { ObjectDatabase } from "../store/database.js";

@@ -1,5 +1,5 @@
 // The numbers that `random()` gives a command on the leader.
-import { randomOf } from "../../library/machine/command-random.js";
+import { randomOf } from "../../library/for-products/machines.js";
 
 /** A seed has four words of 32 bits. */
 export function randomFrom([seed = 0, a = 0, b = 0, c = 0]: readonly number[]): () => number {

@@ -1,6 +1,5 @@
 // Compares a program with the catalog. Rule: a function only gets the shape of state that its program expects (O10).
-import { MachineMismatch } from "../../library/machine/machine.js";
-import { Unavailable } from "../../library/replica/calls/errors.js";
+import { MachineMismatch, Unavailable } from "../../library/for-products/errors.js";
 import {
   agreedVersionOf,
   type CatalogEntry,

@@ -1,8 +1,7 @@
 // Where the objects are: in this node's replica, or in shards.
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Clock } from "../../base/clock.js";
-import type { WatchOptions } from "../../library/api/watch.js";
-import type { ReadOptions } from "../../library/replica/calls/call-options.js";
+import type { ReadOptions, WatchOptions } from "../../library/for-products/replicas.js";
 import type { Call } from "../machine/operations.js";
 import type { Page, Query } from "../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../machine/tasks.js";

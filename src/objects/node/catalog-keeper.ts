@@ -2,13 +2,17 @@
 // the leader every second, and the leader proposes its own when all have reported the same. A new cluster takes its
 // first leader's at once.
 import { ByteReader, ByteWriter } from "../../base/bytes.js";
-import { failsUnlessBusy } from "../../library/api/busy.js";
-import { executing } from "../../library/api/version.js";
-import { waitUntil } from "../../library/api/waiting.js";
-import { stateIn } from "../../library/machine/json-state.js";
-import { hearReports, REPORT_MS, reportToLeader } from "../../library/replica/calls/leader-reports.js";
-import { Topic } from "../../library/replica/calls/questions.js";
+import { stateIn } from "../../library/for-products/machines.js";
+import {
+  executing,
+  failsUnlessBusy,
+  hearReports,
+  REPORT_MS,
+  reportToLeader,
+  waitUntil,
+} from "../../library/for-products/replicas.js";
 import { type Entries, nodesWithOtherProgram, shapeOf } from "../machine/catalog.js";
+import { ObjectTopic } from "../machine/topics.js";
 import { mismatchIn } from "./deploys/program-check.js";
 import type { Group } from "./group.js";
 
@@ -17,7 +21,7 @@ interface Report {
   readonly sum: number;
 }
 
-const REPORTS = { topic: Topic.catalog, keptMs: 3 * REPORT_MS, decode: decodeReport };
+const REPORTS = { topic: ObjectTopic.catalog, keptMs: 3 * REPORT_MS, decode: decodeReport };
 
 function decodeReport(bytes: Uint8Array): Report {
   const reader = new ByteReader(bytes);

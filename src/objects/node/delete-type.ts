@@ -1,7 +1,7 @@
 // Deletes a type that no node has any more. Every step can be repeated.
 // Rule: its name is given up last, when nothing is left that could reach a new type of that name (O13).
 import { sleep } from "../../base/wait.js";
-import { Unavailable } from "../../library/replica/calls/errors.js";
+import { Unavailable } from "../../library/for-products/errors.js";
 import { idOf, shardOf } from "../machine/ids.js";
 import type { RemoteTask } from "../machine/tasks.js";
 import type { Backend } from "./backend.js";

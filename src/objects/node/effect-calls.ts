@@ -1,6 +1,6 @@
 // Notes which calls are refused under the id of a running effect. It goes by the id, because an effect may call through
 // `node.objects` as well as through its context.
-import { CommandRefused } from "../../library/replica/calls/errors.js";
+import { CommandRefused } from "../../library/for-products/errors.js";
 import type { Call } from "../machine/operations.js";
 import type { Cluster } from "./backend.js";
 

@@ -1,9 +1,7 @@
 // One Paxos group of objects, as its member sees it: the parts that take commands to its log, and its reads.
 
-import { waitUntil } from "../../library/api/waiting.js";
-import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import { isBusy, Unavailable } from "../../library/replica/calls/errors.js";
-import { WitnessMachine } from "../../library/replica/state/witness-machine.js";
+import { isBusy, Unavailable } from "../../library/for-products/errors.js";
+import { type ReadOptions, WitnessMachine, waitUntil } from "../../library/for-products/replicas.js";
 import { type Entries, isInForce, withoutType } from "../machine/catalog.js";
 import { describeId } from "../machine/ids.js";
 import { ObjectFailed } from "../machine/object-failed.js";

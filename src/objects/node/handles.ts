@@ -2,14 +2,23 @@
 
 import { type CancelSignal, checkSignal, interruptible } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
-import type { Methods } from "../../library/api/named.js";
-import { checkWatchOptions, type WatchOptions } from "../../library/api/watch.js";
-import { copyOf } from "../../library/machine/copy.js";
-import { stateIn } from "../../library/machine/json-state.js";
-import { checkData, treeOf } from "../../library/machine/json-value.js";
-import type { AnyFunctions, CallOf, NameOf, ResultOf } from "../../library/machine/named-functions.js";
-import { shown } from "../../library/node/option-values.js";
-import type { ReadOptions } from "../../library/replica/calls/call-options.js";
+import { shown } from "../../library/for-products/files.js";
+import {
+  type AnyFunctions,
+  type CallOf,
+  checkData,
+  copyOf,
+  type NameOf,
+  type ResultOf,
+  stateIn,
+  treeOf,
+} from "../../library/for-products/machines.js";
+import {
+  checkWatchOptions,
+  type Methods,
+  type ReadOptions,
+  type WatchOptions,
+} from "../../library/for-products/replicas.js";
 import { checkKey, idOf, keyIn, shardOf } from "../machine/ids.js";
 import type { ObjectType, Types } from "../machine/object-type.js";
 import type { Call } from "../machine/operations.js";

@@ -1,6 +1,6 @@
 // The metrics of a node, beside those of its replica. Several nodes in a process can share a registry.
 import { type ScrapedMetric, scrapedMetric } from "../../base/scraped-metric.js";
-import type { MetricsRegistry } from "../../library/api/fill-registry.js";
+import type { MetricsRegistry } from "../../library/for-products/replicas.js";
 import type { WorkBacklog } from "../machine/pending-work.js";
 import type { NodeStatus } from "./node-status.js";
 

@@ -1,7 +1,7 @@
 // The options and the result of a node's `snapshot`.
 import { checkKnown } from "../../base/known-options.js";
-import { shown } from "../../library/node/option-values.js";
-import type { StateSnapshot } from "../../library/replica/status.js";
+import { shown } from "../../library/for-products/files.js";
+import type { StateSnapshot } from "../../library/for-products/replicas.js";
 import type { BackupCaveats } from "../machine/caveats.js";
 
 export interface SnapshotOptions {

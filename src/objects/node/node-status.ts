@@ -1,5 +1,5 @@
 // What `status()` of a node says.
-import type { ReplicaStatus } from "../../library/replica/status.js";
+import type { ReplicaStatus } from "../../library/for-products/replicas.js";
 import type { Backlog } from "../machine/pending-work.js";
 
 /** With shards, the fields of a replica describe the placement group, and `alarms` include those of the shards. */

@@ -2,10 +2,14 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
-import { type EmbeddedParts, type EmbeddedReplica, embed } from "../../library/api/embed.js";
-import { waitUntil } from "../../library/api/waiting.js";
-import { MemberRemoved } from "../../library/replica/members/member-error.js";
-import type { ReplicaEvents } from "../../library/replica/status.js";
+import { MemberRemoved } from "../../library/for-products/errors.js";
+import {
+  type EmbeddedParts,
+  type EmbeddedReplica,
+  embed,
+  type ReplicaEvents,
+  waitUntil,
+} from "../../library/for-products/replicas.js";
 import { backlogOf } from "../machine/inspection.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types as CheckedTypes } from "../machine/object-type.js";

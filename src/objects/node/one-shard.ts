@@ -2,9 +2,7 @@
 
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Clock } from "../../base/clock.js";
-import { waitUntil } from "../../library/api/waiting.js";
-import type { WatchOptions } from "../../library/api/watch.js";
-import type { ReadOptions } from "../../library/replica/calls/call-options.js";
+import { type ReadOptions, type WatchOptions, waitUntil } from "../../library/for-products/replicas.js";
 import type { Call } from "../machine/operations.js";
 import type { Page, Query } from "../machine/reading.js";
 import type { ForgetType, RemoteTask } from "../machine/tasks.js";

@@ -1,9 +1,9 @@
 // What an operator can ask a node about the alarms, effects and messages that wait, and do about them.
 import { checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
-import { shown } from "../../library/node/option-values.js";
-import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import { Unavailable } from "../../library/replica/calls/errors.js";
+import { Unavailable } from "../../library/for-products/errors.js";
+import { shown } from "../../library/for-products/files.js";
+import type { ReadOptions } from "../../library/for-products/replicas.js";
 import { checkKey } from "../machine/ids.js";
 import type { WorkList } from "../machine/inspection.js";
 import { isTypeName, type Types } from "../machine/object-type.js";

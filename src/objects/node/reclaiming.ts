@@ -1,5 +1,5 @@
 // Gives the space of deleted rows back to the disk. Commits do some of that, but a copy that is idle or full has none.
-import { pause } from "../../library/api/waiting.js";
+import { pause } from "../../library/for-products/replicas.js";
 import type { Group } from "./group.js";
 
 const LOOK_MS = 1000;

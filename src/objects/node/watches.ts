@@ -1,11 +1,15 @@
 // Watches by object. Each watched object has its own waiters, so a command wakes only the watches of its object.
 import type { CancelSignal } from "../../base/cancel.js";
-import { pause } from "../../library/api/waiting.js";
-import { answers, type Watched, type WatchOptions } from "../../library/api/watch.js";
-import type { ReadOptions } from "../../library/replica/calls/call-options.js";
-import { isBusy } from "../../library/replica/calls/errors.js";
-import { Waiters } from "../../library/replica/calls/waiters.js";
-import type { Clock } from "../../library/replica/ports.js";
+import type { Clock } from "../../base/clock.js";
+import { isBusy } from "../../library/for-products/errors.js";
+import {
+  answers,
+  pause,
+  type ReadOptions,
+  Waiters,
+  type Watched,
+  type WatchOptions,
+} from "../../library/for-products/replicas.js";
 import type { Query } from "../machine/reading.js";
 import type { Group } from "./group.js";
 

@@ -1,5 +1,5 @@
 // Reads the lists of waiting work from all shards, and names its items for the tasks that change them.
-import type { ReadOptions } from "../../library/replica/calls/call-options.js";
+import type { ReadOptions } from "../../library/for-products/replicas.js";
 import { idOf, shardOf } from "../machine/ids.js";
 import { type Bookmark, START, type WorkList, type WorkPage } from "../machine/inspection.js";
 import type { PendingWork } from "../machine/pending-work.js";

@@ -6,17 +6,20 @@ import { join } from "node:path";
 import type { Clock } from "../../base/clock.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
-import { chunksOf, withTemporaryFile, writeChecked } from "../../library/node/backup/local-files.js";
-import { type DirectoryLock, lockForReading } from "../../library/node/directory/directory-lock.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { assertHasReplica } from "../../library/node/directory/whole-directory.js";
-import { checkSnapshotFile } from "../../library/node/embedded-backups.js";
-import { NodeClock } from "../../library/node/node-clock.js";
-import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
-import { snapshotName } from "../../library/replica/snapshots/names.js";
-import { encodeMeta } from "../../library/replica/state/meta.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { readIdentity, UNASSIGNED } from "../../library/wal/identity.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { chunksOf, NodeClock, withTemporaryFile, writeChecked } from "../../library/for-products/files.js";
+import {
+  assertHasReplica,
+  checkSnapshotFile,
+  type DirectoryLock,
+  encodeMeta,
+  lockForReading,
+  NodeDisk,
+  readIdentity,
+  SnapshotFiles,
+  snapshotName,
+  UNASSIGNED,
+} from "../../library/for-products/storage.js";
 import { Sessions } from "../../paxos/cluster/sessions.js";
 import type { BackupCaveats } from "../machine/caveats.js";
 import { Regrouping } from "../shards/backups/regrouping.js";

@@ -2,12 +2,14 @@
 import { copyFile, mkdir } from "node:fs/promises";
 import { join } from "node:path";
 import type { Clock } from "../../base/clock.js";
-import { withTemporaryFile } from "../../library/node/backup/local-files.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
-import { NAME } from "../../library/replica/snapshots/names.js";
-import { executeSurviving } from "../../library/replica/startup/survivor.js";
-import { SurvivingLog } from "../../library/wal/surviving-log.js";
+import { withTemporaryFile } from "../../library/for-products/files.js";
+import {
+  executeSurviving,
+  NodeDisk,
+  SNAPSHOT_NAME,
+  SnapshotFiles,
+  SurvivingLog,
+} from "../../library/for-products/storage.js";
 import { placementMachine } from "../shards/placement/placement-group.js";
 
 /** Null if the node has not learned the plan. Rejects if its files are damaged. */
@@ -17,7 +19,7 @@ export function readShardCount(dataDir: string, clock: Clock): Promise<number | 
     // Opening the snapshots would tidy their directory.
     await mkdir(scratch);
     for (const name of await disk.list())
-      if (NAME.test(name)) await copyFile(join(dataDir, name), join(scratch, name));
+      if (SNAPSHOT_NAME.test(name)) await copyFile(join(dataDir, name), join(scratch, name));
     const snapshots = await SnapshotFiles.open(NodeDisk.in(scratch));
     const machine = placementMachine();
     let held = { slot: 0, meta: new Uint8Array(0) as Uint8Array };

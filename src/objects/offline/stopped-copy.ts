@@ -2,12 +2,16 @@
 // in it, and is named in a warning.
 import { isNoSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
-import { fileErrorIn } from "../../library/node/directory/file-errors.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { readFence } from "../../library/replica/health/fence-file.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import type { Disk } from "../../library/wal/disk.js";
-import { type IdentityFile, readGenesis, readIdentity } from "../../library/wal/identity.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { fileErrorIn } from "../../library/for-products/files.js";
+import {
+  type Disk,
+  type IdentityFile,
+  NodeDisk,
+  readFence,
+  readGenesis,
+  readIdentity,
+} from "../../library/for-products/storage.js";
 import { decodeGenesis, membershipsOf } from "../../paxos/cluster/genesis.js";
 import type { Memberships } from "../../paxos/terms/membership.js";
 import type { SqliteDriver } from "../../sqlite/shared/native/driver.js";

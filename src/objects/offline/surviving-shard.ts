@@ -3,13 +3,19 @@
 import { mkdir } from "node:fs/promises";
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
-import { MachineMismatch } from "../../library/machine/machine.js";
-import { chunksOf, withTemporaryFile } from "../../library/node/backup/local-files.js";
-import { executeSurviving } from "../../library/replica/startup/survivor.js";
-import { readDigests } from "../../library/replica/state/digest-file.js";
-import { decodeMeta, membershipsWith, type Periods, periodsOf } from "../../library/replica/state/meta.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { mergeLogs, type ReadableLog, SurvivingLog } from "../../library/wal/surviving-log.js";
+import { DataDirectoryError, MachineMismatch } from "../../library/for-products/errors.js";
+import { chunksOf, withTemporaryFile } from "../../library/for-products/files.js";
+import {
+  decodeMeta,
+  executeSurviving,
+  membershipsWith,
+  mergeLogs,
+  type Periods,
+  periodsOf,
+  type ReadableLog,
+  readDigests,
+  SurvivingLog,
+} from "../../library/for-products/storage.js";
 import type { ReplicaId, Slot } from "../../paxos/terms/ballot.js";
 import { isPhase2Quorum, type Membership, type MembershipChange } from "../../paxos/terms/membership.js";
 import { changeIn } from "../../paxos/terms/membership-change.js";

@@ -1,7 +1,10 @@
 // Puts a node with shards together: a router for the program's calls, a hub, and a host for the copies.
-import type { OwnOptions, ReplicaOptions } from "../../library/create-replica.js";
-import type { Platform } from "../../library/node/platform.js";
-import { timesOf } from "../../library/node/replica-options.js";
+import {
+  type OwnOptions,
+  type Platform,
+  type ReplicaOptions,
+  timesOf,
+} from "../../library/for-products/replicas.js";
 import { builtInDriver } from "../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Objects } from "../machine/objects.js";

@@ -1,10 +1,9 @@
 // A node with one shard keeps its objects in `objects/`, and one with several in `shards/`. Neither reads the other's.
 
 import { join } from "node:path";
-import type { Platform } from "../../library/node/platform.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { GENESIS_NAME } from "../../library/wal/identity.js";
-import { IDENTITY_NAME } from "../../library/wal/open-log.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
+import type { Platform } from "../../library/for-products/replicas.js";
+import { GENESIS_NAME, IDENTITY_NAME } from "../../library/for-products/storage.js";
 import { PARTS } from "./host/copy-backups.js";
 import { type Folders, SHARDS_NAME } from "./host/copy-folders.js";
 

@@ -3,11 +3,8 @@
 
 import { assert } from "../../base/assert.js";
 import { every } from "../../base/wait.js";
-import { pause } from "../../library/api/waiting.js";
-import { fault } from "../../library/faults/sentence.js";
-import { isBusy } from "../../library/replica/calls/errors.js";
-import type { Identity } from "../../library/replica/ports.js";
-import type { ReplicaEvents } from "../../library/replica/status.js";
+import { fault, isBusy } from "../../library/for-products/errors.js";
+import { type Identity, pause, type ReplicaEvents } from "../../library/for-products/replicas.js";
 import type { Entries } from "../machine/catalog.js";
 import { checkProgram } from "../machine/shapes.js";
 import { missingCommands } from "../node/catalog-keeper.js";

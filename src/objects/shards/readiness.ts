@@ -1,9 +1,8 @@
 // When a node with shards is ready: when it has done its part, so that the next node may be stopped (H12).
 import { checkSignal, untilCanceled } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
-import { waitUntil } from "../../library/api/waiting.js";
-import type { ReadyOptions } from "../../library/replica/calls/call-options.js";
-import { Unavailable } from "../../library/replica/calls/errors.js";
+import { Unavailable } from "../../library/for-products/errors.js";
+import { type ReadyOptions, waitUntil } from "../../library/for-products/replicas.js";
 import type { Control } from "../node/object-node.js";
 import { hasMajority, ownFacts, servingAmong, type View, votersOf } from "./mesh/view.js";
 import { hasArrived } from "./placement/arrival.js";

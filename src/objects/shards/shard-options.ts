@@ -1,7 +1,7 @@
 // The options of `createNode` for shards, and their checks.
-import type { ReplicaOptions } from "../../library/create-replica.js";
-import { shown } from "../../library/node/option-values.js";
-import { MOST_SHARDS } from "../../library/wal/shard-option.js";
+
+import { shown } from "../../library/for-products/files.js";
+import { MOST_SHARDS, type ReplicaOptions } from "../../library/for-products/replicas.js";
 
 export interface ShardOptions {
   /** How many Paxos groups share the objects, up to 64. Only a restore changes it. Default: 1. */

@@ -2,7 +2,7 @@
 // group.
 
 import { join } from "node:path";
-import type { MetricsRegistry } from "../../library/api/fill-registry.js";
+import type { MetricsRegistry } from "../../library/for-products/replicas.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types } from "../machine/object-type.js";
 import { addBacklogMetrics } from "../node/metrics.js";

@@ -1,6 +1,5 @@
 // The status of a node with shards, from that of its member of the placement group and from its view.
-import type { MemberStatus } from "../../library/replica/members/member-status.js";
-import type { ReplicaStatus } from "../../library/replica/status.js";
+import type { MemberStatus, ReplicaStatus } from "../../library/for-products/replicas.js";
 import { totalBacklog } from "../machine/pending-work.js";
 import type { NodeStatus, PlacedShard, Placement } from "../node/node-status.js";
 import { bestInformed, leaderAmong } from "./mesh/reports.js";

@@ -1,5 +1,5 @@
 // The words in the faults of a node with shards. The calls that mend a single replica do not reach the shards.
-import { LIBRARY_WORDING, libraryWording, type Wording } from "../../library/faults/wording.js";
+import { LIBRARY_WORDING, libraryWording, type Wording } from "../../library/for-products/errors.js";
 
 const ADVICE = {
   restoreSurvivor:

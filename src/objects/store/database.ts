@@ -3,8 +3,8 @@
 import { assert } from "../../base/assert.js";
 import { crc32 } from "../../base/crc32.js";
 import { noSpace } from "../../base/no-space.js";
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
-import { MachineMismatch, type ScrubStep, type StateCorrupt } from "../../library/machine/machine.js";
+import { MachineMismatch, type StateCorrupt } from "../../library/for-products/errors.js";
+import { type ScrubStep, stateBytes, stateIn } from "../../library/for-products/machines.js";
 import { Connection, PAGE_BYTES } from "../../sqlite/shared/native/connection.js";
 import {
   type DriverStatement,

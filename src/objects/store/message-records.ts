@@ -1,6 +1,6 @@
 // The rows that keep messages between objects, and the notes beside the other tables. Their ids and the names of their
 // fields are a stored format.
-import { stateBytes, stateIn } from "../../library/machine/json-state.js";
+import { stateBytes, stateIn } from "../../library/for-products/machines.js";
 import type { TableName } from "./database.js";
 import type { Rows } from "./store.js";
 

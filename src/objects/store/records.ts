@@ -1,6 +1,6 @@
 // The bytes of objects and effects in the database, and the ids of results. They are a released format, in which
 // fields have positions instead of names; no other file knows these positions.
-import { stateBytes, stateBytesUpTo, stateIn } from "../../library/machine/json-state.js";
+import { stateBytes, stateBytesUpTo, stateIn } from "../../library/for-products/machines.js";
 
 /** The limit for an object with its alarms, for a result that is kept, and for the argument of an effect. */
 const MOST_BYTES = 1 << 20;

@@ -5,23 +5,22 @@
 import { createHash } from "node:crypto";
 import { join, resolve } from "node:path";
 import { isNoSpace } from "../../base/no-space.js";
-import { withTemporaryFile } from "../../library/node/backup/local-files.js";
-import { lockForReading } from "../../library/node/directory/directory-lock.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { NodeClock, withTemporaryFile } from "../../library/for-products/files.js";
 import {
   assertHasReplica,
   assertWhole,
+  executeSurviving,
   hasState,
+  lockForReading,
+  NodeDisk,
+  readFence,
+  readIdentity,
+  SnapshotFiles,
+  type SnapshotInfo,
   STORE_NAME,
-} from "../../library/node/directory/whole-directory.js";
-import { NodeClock } from "../../library/node/node-clock.js";
-import { readFence } from "../../library/replica/health/fence-file.js";
-import { SnapshotFiles } from "../../library/replica/snapshots/files.js";
-import type { SnapshotInfo } from "../../library/replica/snapshots/format.js";
-import { executeSurviving } from "../../library/replica/startup/survivor.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { readIdentity } from "../../library/wal/identity.js";
-import { SurvivingLog } from "../../library/wal/surviving-log.js";
+  SurvivingLog,
+} from "../../library/for-products/storage.js";
 import type { Slot } from "../../paxos/terms/ballot.js";
 import { KvMachine } from "../kv/machine.js";
 import { backupPieces } from "../kv/persistence/backup-format.js";

@@ -2,9 +2,13 @@
 import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
-import { NodeMedium } from "../../library/node/backup/medium.js";
-import type { BackupFormat, BackupOwner, BackupPlan } from "../../library/node/backup/plan.js";
-import { BackupSeries } from "../../library/node/backup/series.js";
+import {
+  type BackupFormat,
+  type BackupOwner,
+  type BackupPlan,
+  BackupSeries,
+  NodeMedium,
+} from "../../library/for-products/storage.js";
 import { backupPieces } from "../kv/persistence/backup-format.js";
 import type { Backup } from "./backup-file.js";
 

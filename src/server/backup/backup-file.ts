@@ -3,18 +3,18 @@ import { createHash } from "node:crypto";
 import { stat } from "node:fs/promises";
 import { basename, dirname, resolve } from "node:path";
 import { isIoError } from "../../base/io-error.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import { BadBackup } from "../../library/for-products/errors.js";
 import {
+  type DiskFile,
   decodeFirstSector,
-  FORMAT,
   FrameWalk,
   META,
+  NodeDisk,
   payloadOf,
   SECTOR,
+  SNAPSHOT_FORMAT,
   type SnapshotInfo,
-} from "../../library/replica/snapshots/format.js";
-import type { DiskFile } from "../../library/wal/disk.js";
+} from "../../library/for-products/storage.js";
 import type { KeyValue } from "../../transport/proto/gen/kv.js";
 import {
   BACKUP_FORMAT,
@@ -77,7 +77,8 @@ async function checkFile(path: string, skipsHashCheck: boolean): Promise<Backup>
     if (first === null || first.slot !== trailer.slot || first.bytes !== trailer.snapshotBytes) {
       throw damaged(path, "it does not contain the snapshot that its trailer describes");
     }
-    if (first.format !== FORMAT) throw unknown(`the snapshot in ${path}`, first.format, FORMAT);
+    if (first.format !== SNAPSHOT_FORMAT)
+      throw unknown(`the snapshot in ${path}`, first.format, SNAPSHOT_FORMAT);
     const snapshot = { slot: first.slot, bytes: first.bytes, sum: first.sum };
     const { revision, liveKeys: keys, limits } = await checkState(path, file, snapshot);
     return {

@@ -1,5 +1,5 @@
 // Tells which cluster a backup is from, so that one by hand does not pass for the newest of another cluster.
-import { decodeMeta } from "../../library/replica/state/meta.js";
+import { decodeMeta } from "../../library/for-products/storage.js";
 import { readLabel } from "./backup-file.js";
 
 /** The series of its scheduled backups, if it has any. Undefined if the file does not tell. */

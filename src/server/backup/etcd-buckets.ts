@@ -1,6 +1,6 @@
 // The contents of a store as the buckets of etcd's file: the inverse of `etcd-snapshot.ts`. They name no version of
 // the storage or the cluster, so etcd takes them for those of 3.5, and a later release upgrades them when it starts.
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import { BadBackup } from "../../library/for-products/errors.js";
 import { KeyValue } from "../../transport/proto/gen/kv.js";
 import { EtcdLease, EtcdRole, EtcdUser } from "../../transport/proto/gen/migration.js";
 import type { AuthSettings, Role, User } from "../kv/state/accounts.js";

@@ -5,7 +5,7 @@ import { createReadStream } from "node:fs";
 import { open, stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { isIoError } from "../../base/io-error.js";
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import { BadBackup } from "../../library/for-products/errors.js";
 import { KeyValue } from "../../transport/proto/gen/kv.js";
 import { EtcdLease, EtcdRole, EtcdUser } from "../../transport/proto/gen/migration.js";
 import { type AccountChange, BCRYPT_HASH, ROOT } from "../kv/state/accounts.js";

@@ -2,8 +2,8 @@
 // to disk, and it replaces no other.
 
 import { type FileHandle, open } from "node:fs/promises";
-import { withPart } from "../../library/node/backup/local-files.js";
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import { BadBackup } from "../../library/for-products/errors.js";
+import { withPart } from "../../library/for-products/files.js";
 import type { LimitValues } from "../kv/state/cluster-limits.js";
 import { checkBackup, historyOf } from "./backup-file.js";
 import { writeBolt } from "./bolt-writer.js";

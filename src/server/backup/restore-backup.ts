@@ -6,27 +6,27 @@ import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rm, rmdir } from "node:fs/promises";
 import { join, resolve } from "node:path";
-import { say } from "../../library/faults/sentence.js";
-import { lockDirectory } from "../../library/node/directory/directory-lock.js";
-import { renameFile } from "../../library/node/directory/file-names.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { otherStoreIn } from "../../library/node/directory/other-stores.js";
+import { BadBackup, DataDirectoryError, directoryError, say } from "../../library/for-products/errors.js";
+import { randomHex, renameFile } from "../../library/for-products/files.js";
 import {
+  aboveOldBallots,
+  type Claim,
+  encodeMeta,
+  IDENTITY_NAME,
   isHalfRestored,
+  lockDirectory,
+  makeRestored,
   memberDataIn,
+  NodeDisk,
+  otherStoreIn,
+  PROMISE_NAMES,
+  type RestoredFrom,
+  readIdentity,
   STORE_NAME,
+  WITNESS_NAME,
+  WitnessState,
   WORKSHOP,
-} from "../../library/node/directory/whole-directory.js";
-import { randomHex } from "../../library/node/random-hex.js";
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
-import { aboveOldBallots } from "../../library/replica/startup/restoring.js";
-import { encodeMeta } from "../../library/replica/state/meta.js";
-import { WITNESS_NAME, WitnessState } from "../../library/replica/state/witness-state.js";
-import { DataDirectoryError, directoryError } from "../../library/wal/data-directory-error.js";
-import { makeRestored, type RestoredFrom, readIdentity } from "../../library/wal/identity.js";
-import { IDENTITY_NAME } from "../../library/wal/open-log.js";
-import type { Claim } from "../../library/wal/ownership.js";
-import { PROMISE_NAMES } from "../../library/wal/promise-file.js";
+} from "../../library/for-products/storage.js";
 import {
   type ClusterMember,
   clusterIdOf,

@@ -2,7 +2,7 @@
 // all of it is checked before anything is written.
 import { createHash } from "node:crypto";
 import { resolve } from "node:path";
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import { BadBackup } from "../../library/for-products/errors.js";
 import type { KvMachine } from "../kv/machine.js";
 import { loadStore } from "../kv/persistence/loader.js";
 import { MemoryRecordStore } from "../kv/records/memory-record-store.js";

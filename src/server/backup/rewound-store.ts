@@ -4,12 +4,16 @@ import { createHash } from "node:crypto";
 import { basename, dirname, join } from "node:path";
 import { Readable } from "node:stream";
 import { isForeseen } from "../../base/thrown.js";
-import { parseBackupName } from "../../library/node/backup/names.js";
-import type { Reading } from "../../library/node/backup/places.js";
-import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
-import type { Rewound, StateForm } from "../../library/node/rewind/rewinding.js";
-import type { Source } from "../../library/node/rewind/source.js";
-import { openArchive, withBackupAt } from "../../library/node/rewind/source.js";
+import {
+  openArchive,
+  parseBackupName,
+  type Reading,
+  type Rewound,
+  type Source,
+  STORE_NAME,
+  type StateForm,
+  withBackupAt,
+} from "../../library/for-products/storage.js";
 import { KvMachine } from "../kv/machine.js";
 import { backupPieces } from "../kv/persistence/backup-format.js";
 import { BadSnapshot, framesOf } from "../kv/persistence/snapshot.js";

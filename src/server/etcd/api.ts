@@ -2,7 +2,7 @@
 
 import type { Clock } from "../../base/clock.js";
 import type { RandomHex } from "../../base/random.js";
-import type { ReplicaMeasurements } from "../../library/replica/status.js";
+import type { ReplicaMeasurements } from "../../library/for-products/replicas.js";
 import type { LeaseTimes } from "../kv/expiry/lease-times.js";
 import type { Access } from "../kv/requests/authorize.js";
 import type { StoreSizes } from "../kv/sizes.js";

@@ -1,7 +1,6 @@
 // The port of a witness, which serves no clients: health checks and metrics at --listen-metrics-urls, over HTTP/1.1.
 import { Registry } from "prom-client";
-import { STATUS_GAUGES } from "../../library/replica/metrics.js";
-import type { ReplicaStatus } from "../../library/replica/status.js";
+import { type ReplicaStatus, STATUS_GAUGES } from "../../library/for-products/replicas.js";
 import { WAITS_TO_VOTE } from "./calls/alarms.js";
 import { DEFAULT_LIMITS } from "./calls/limits.js";
 import { HttpFace } from "./listener/http.js";

@@ -3,34 +3,41 @@
 
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
-import { inWording, REPLICA, say } from "../../library/faults/sentence.js";
-import { lockForReading } from "../../library/node/directory/directory-lock.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
+import {
+  DataDirectoryError,
+  inWording,
+  REPLACE_MEMBER,
+  REPLICA,
+  say,
+} from "../../library/for-products/errors.js";
 import {
   assertHasReplica,
   assertWhole,
-  isHalfRestored,
-  UNFINISHED,
-  WORKSHOP,
-} from "../../library/node/directory/whole-directory.js";
-import { FENCE_NAME, readFence, untilCopied } from "../../library/replica/health/fence-file.js";
-import { OUSTED_NAME, Ousted, readOusting } from "../../library/replica/health/ousted-file.js";
-import { WitnessState } from "../../library/replica/state/witness-state.js";
-import { REPLACE_MEMBER } from "../../library/wal/data-directory-error.js";
-import type { Disk } from "../../library/wal/disk.js";
-import {
   checkGenesis,
   checkNew,
-  DataDirectoryError,
+  compactedUpToOf,
+  type Disk,
+  FENCE_NAME,
   GENESIS_NAME,
+  IDENTITY_NAME,
   type IdentityFile,
+  isHalfRestored,
+  isMemberFile,
   LOCK_NAME,
+  lockForReading,
+  NodeDisk,
+  OUSTED_NAME,
+  Ousted,
+  PROMISE_NAMES,
+  readFence,
   readGenesis,
   readIdentity,
-} from "../../library/wal/identity.js";
-import { isMemberFile } from "../../library/wal/member-files.js";
-import { compactedUpToOf, IDENTITY_NAME } from "../../library/wal/open-log.js";
-import { PROMISE_NAMES } from "../../library/wal/promise-file.js";
+  readOusting,
+  UNFINISHED,
+  untilCopied,
+  WitnessState,
+  WORKSHOP,
+} from "../../library/for-products/storage.js";
 import { decodeGenesis } from "../../paxos/cluster/genesis.js";
 import type { Slot } from "../../paxos/terms/ballot.js";
 import { inspectLog } from "./inspect-log.js";

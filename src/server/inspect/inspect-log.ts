@@ -1,21 +1,24 @@
 // Inspects the log of a data directory. It is read as during a start (A4, A6, L5), and each finding explains the
 // consequences.
 
-import { inWording, REPLICA, say } from "../../library/faults/sentence.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import type { Disk } from "../../library/wal/disk.js";
-import { checkFiles, type RecoveredLog, recover } from "../../library/wal/open-log.js";
+import { DataDirectoryError, inWording, REPLICA, say } from "../../library/for-products/errors.js";
 import {
+  checkFiles,
+  type DamagedPlace,
+  type Disk,
+  FAULTY,
   isBehind,
+  isHeaderIntact,
   newestOf,
   PROMISE_NAMES,
   type PromiseState,
+  type RecoveredLog,
+  readPart,
   readPromises,
-} from "../../library/wal/promise-file.js";
-import type { DamagedPlace } from "../../library/wal/recovery.js";
-import { isHeaderIntact, segmentName, segmentsAmong } from "../../library/wal/segment-files.js";
-import { FAULTY } from "../../library/wal/slot-index.js";
-import { readPart } from "../../library/wal/unreadable.js";
+  recover,
+  segmentName,
+  segmentsAmong,
+} from "../../library/for-products/storage.js";
 import { LAST_SLOT, type Slot } from "../../paxos/terms/ballot.js";
 import type { Inspection } from "./inspection.js";
 

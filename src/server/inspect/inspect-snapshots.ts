@@ -1,21 +1,25 @@
 // Inspects the snapshots of a data directory: the first sector of each and, in a deep inspection, every frame.
 import {
+  type Disk,
   decodeFirstSector,
-  FORMAT,
   FrameWalk,
+  readPart,
   SECTOR,
+  SNAPSHOT_DAMAGED,
+  SNAPSHOT_DIVERGED,
+  SNAPSHOT_FORMAT,
+  SNAPSHOT_NAME,
+  SNAPSHOT_NEW,
+  SNAPSHOT_PART,
   type SnapshotInfo,
-} from "../../library/replica/snapshots/format.js";
-import { DAMAGED, DIVERGED, NAME, NEW, PART } from "../../library/replica/snapshots/names.js";
-import type { Disk } from "../../library/wal/disk.js";
-import { readPart } from "../../library/wal/unreadable.js";
+} from "../../library/for-products/storage.js";
 import { type Inspection, KEEP_DAMAGED, type SnapshotFacts } from "./inspection.js";
 
 const LEFT_OVER: readonly [RegExp, string][] = [
-  [NEW, "an incomplete snapshot; the next start deletes it"],
-  [PART, "a partly received snapshot; the next start deletes it"],
-  [DAMAGED, `a damaged snapshot that was set aside; ${KEEP_DAMAGED}`],
-  [DIVERGED, `a state that differed from the majority's; ${KEEP_DAMAGED}`],
+  [SNAPSHOT_NEW, "an incomplete snapshot; the next start deletes it"],
+  [SNAPSHOT_PART, "a partly received snapshot; the next start deletes it"],
+  [SNAPSHOT_DAMAGED, `a damaged snapshot that was set aside; ${KEEP_DAMAGED}`],
+  [SNAPSHOT_DIVERGED, `a state that differed from the majority's; ${KEEP_DAMAGED}`],
   [/^(identity|genesis|diverged|ousted|reserve)\.new$/, "an incomplete file, which is never read"],
 ];
 
@@ -30,7 +34,7 @@ export async function inspectSnapshots(
   for (const name of await disk.list()) {
     const text = LEFT_OVER.find(([pattern]) => pattern.test(name))?.[1];
     if (text !== undefined) found.leftOver.push({ file: name, offset: null, text });
-    if (!NAME.test(name)) continue;
+    if (!SNAPSHOT_NAME.test(name)) continue;
     const slot = Number(name.slice("snapshot-".length));
     const { bytes, fault } = await look(disk, name, slot, isDeep);
     snapshots.push({ name, slot, bytes, isWhole: fault === null });
@@ -64,8 +68,8 @@ async function look(
     const damage = (offset: number, text: string) => ({ bytes, fault: { offset, text, isDamage: true } });
     const first = decodeFirstSector(await readPart(file, 0, SECTOR));
     if (first === null) return damage(0, "the first sector does not match its checksum");
-    if (first.format !== FORMAT) {
-      const text = `it has format ${first.format}, but this version supports ${FORMAT}: start a version that supports it`;
+    if (first.format !== SNAPSHOT_FORMAT) {
+      const text = `it has format ${first.format}, but this version supports ${SNAPSHOT_FORMAT}: start a version that supports it`;
       return { bytes, fault: { offset: 8, text, isDamage: false } };
     }
     if (first.slot !== slot) return damage(12, `it is the snapshot of slot ${first.slot}`);

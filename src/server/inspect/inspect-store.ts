@@ -2,8 +2,8 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { SET_ASIDE } from "../../library/node/directory/whole-directory.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { SET_ASIDE } from "../../library/for-products/storage.js";
 import { askReader } from "../lmdb/reader-process.js";
 import { withStoreCopy } from "../lmdb/store-copy.js";
 import { StoreMark } from "../lmdb/store-mark.js";

@@ -1,9 +1,7 @@
 // The result of inspecting a data directory offline: facts and problems.
 
-import { type Words, worded } from "../../library/faults/sentence.js";
-import type { Wording } from "../../library/faults/wording.js";
-import type { NotedDigest } from "../../library/replica/state/meta.js";
-import type { IdentityFile } from "../../library/wal/identity.js";
+import { type Wording, type Words, worded } from "../../library/for-products/errors.js";
+import type { IdentityFile, NotedDigest } from "../../library/for-products/storage.js";
 import type { Genesis } from "../../paxos/cluster/genesis.js";
 import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
 import { NO_NAMES, serverWording } from "../wording.js";

@@ -1,8 +1,7 @@
 // Records which sectors of a data directory cannot be read. Other findings only explain the consequences, not that the
 // cause is a bad sector.
 import { isIoError } from "../../base/io-error.js";
-import type { Disk, DiskFile } from "../../library/wal/disk.js";
-import { SECTOR } from "../../library/wal/record-codec.js";
+import { type Disk, type DiskFile, LOG_SECTOR } from "../../library/for-products/storage.js";
 import type { Inspection } from "./inspection.js";
 
 export class NotingDisk implements Disk {
@@ -35,8 +34,8 @@ export class NotingDisk implements Disk {
 
   /** Only a read of a single sector shows which one is bad. A later attempt may succeed. */
   async #noted<T>(name: string, position: number, length: number, read: () => Promise<T>): Promise<T> {
-    const sector = position - (position % SECTOR);
-    const isOne = position + length <= sector + SECTOR;
+    const sector = position - (position % LOG_SECTOR);
+    const isOne = position + length <= sector + LOG_SECTOR;
     try {
       const found = await read();
       if (isOne) this.#bad.get(name)?.delete(sector);
@@ -51,9 +50,9 @@ export class NotingDisk implements Disk {
   tell(found: Inspection): void {
     for (const [name, sectors] of this.#bad) {
       for (const from of [...sectors].sort((a, b) => a - b)) {
-        if (sectors.has(from - SECTOR)) continue;
-        let to = from + SECTOR;
-        while (sectors.has(to)) to += SECTOR;
+        if (sectors.has(from - LOG_SECTOR)) continue;
+        let to = from + LOG_SECTOR;
+        while (sectors.has(to)) to += LOG_SECTOR;
         const text =
           `the disk cannot read ${to - from} bytes from here on (EIO); check the disk; if the data is needed, another line ` +
           "explains the consequences";

@@ -1,7 +1,7 @@
 // Inspects a copy of a store in a separate process, because lmdb may crash the process that reads damaged pages.
 // Arguments: the directory, and `deep` to read every record.
 
-import { decodeMeta, type NotedDigest } from "../../library/replica/state/meta.js";
+import { decodeMeta, type NotedDigest } from "../../library/for-products/storage.js";
 import { decodeHead, FRESH_HEAD, type Head } from "../kv/persistence/head.js";
 import { loadStore } from "../kv/persistence/loader.js";
 import { recordName, StoreCorrupt, UnknownStoreFormat } from "../kv/records/record-store.js";

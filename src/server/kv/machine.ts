@@ -5,12 +5,8 @@
 import { assert, unreachable } from "../../base/assert.js";
 import type { CancelSignal } from "../../base/cancel.js";
 import { SINCE } from "../../base/protocol-versions.js";
-import {
-  type DurableState,
-  type ScrubStep,
-  StateClosed,
-  type StateMachine,
-} from "../../library/machine/machine.js";
+import { StateClosed } from "../../library/for-products/errors.js";
+import type { DurableState, ScrubStep, StateMachine } from "../../library/for-products/machines.js";
 import type { MigrationStep } from "../../transport/proto/gen/migration.js";
 import { type LoadedSnapshot, loadSnapshot, loadStore } from "./persistence/loader.js";
 import { RecordCommitter } from "./persistence/record-committer.js";

@@ -1,7 +1,7 @@
 // The size of the store's memory map, which follows the data. lmdb doubles a full map and keeps the old one. Rule: it
 // never needs a map that does not fit into the address space, because it would crash the process.
 import { readFileSync } from "node:fs";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
 
 const MIB = 2 ** 20;
 /** Most stores never outgrow this, so their pages are not counted twice in the memory of the process. */

@@ -1,7 +1,7 @@
 // Reads a whole store in a separate process, because lmdb may crash: `node check.js DIRECTORY`. Prints a line per
 // slice to show progress, and then its verdict.
 
-import { StateCorrupt } from "../../library/machine/machine.js";
+import { StateCorrupt } from "../../library/for-products/errors.js";
 import { UnknownStoreFormat } from "../kv/records/record-store.js";
 import { answerWith } from "./reader-process.js";
 import { LmdbRecordStore } from "./record-store.js";

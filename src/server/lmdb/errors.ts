@@ -1,6 +1,6 @@
 // Translates lmdb's errors. Rule: only real damage may be reported as damage, because a damaged store is set aside.
 import { getSystemErrorName } from "node:util";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
 import { RAISE_LIMIT } from "./address-space.js";
 import { isCutShort } from "./file.js";

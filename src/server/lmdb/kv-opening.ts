@@ -3,12 +3,9 @@
 // damage stops every start, even if it crashes the process.
 import { readdir, rm, stat } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
-import { StateCorrupt } from "../../library/machine/machine.js";
-import { renameFile, syncDirectory } from "../../library/node/directory/file-names.js";
-import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { compactedUpToOf } from "../../library/wal/open-log.js";
+import { DataDirectoryError, StateCorrupt } from "../../library/for-products/errors.js";
+import { renameFile, syncDirectory } from "../../library/for-products/files.js";
+import { compactedUpToOf, NodeDisk, STORE_NAME } from "../../library/for-products/storage.js";
 import { KvMachine } from "../kv/machine.js";
 import { decodeHead } from "../kv/persistence/head.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";

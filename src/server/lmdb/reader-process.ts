@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import { getHeapStatistics } from "node:v8";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
 
 /** Begins the reader's last line. Any other line only shows progress. */
 const LAST_LINE = "answer ";

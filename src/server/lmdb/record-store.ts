@@ -4,7 +4,7 @@
 import { assert } from "../../base/assert.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { SINCE } from "../../base/protocol-versions.js";
-import { decodeMeta } from "../../library/replica/state/meta.js";
+import { decodeMeta } from "../../library/for-products/storage.js";
 import { versionInForce } from "../../paxos/cluster/roster.js";
 import {
   chunkName,

@@ -1,7 +1,7 @@
 // Lets another process read the store first, because a damaged one may crash whoever opens it. Only done if the
 // previous process gives reason for it.
 import { fileURLToPath } from "node:url";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
 import { UnknownStoreFormat } from "../kv/records/record-store.js";
 import type { Verdict } from "./check.js";
 import { askReader } from "./reader-process.js";

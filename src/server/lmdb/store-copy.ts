@@ -4,9 +4,9 @@ import { access, constants, copyFile, type FileHandle, mkdtemp, open } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { isIoError, readAgain } from "../../base/io-error.js";
-import { deletingAfter } from "../../library/node/backup/leftovers.js";
-import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
-import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { deletingAfter } from "../../library/for-products/files.js";
+import { STORE_NAME } from "../../library/for-products/storage.js";
 
 const FILE = "data.mdb";
 const READ_BYTES = 1 << 20;

@@ -1,7 +1,7 @@
 // How much disk space a member's store uses and can still use. Also works while the store is not available.
 import { stat, statfs } from "node:fs/promises";
 import { join } from "node:path";
-import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
+import { STORE_NAME } from "../../library/for-products/storage.js";
 
 export interface StoreRoom {
   readonly usedBytes: number;

@@ -5,7 +5,7 @@ import { type FileHandle, open, rename, rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { Database } from "lmdb";
 import { isNoSpace, noSpace } from "../../base/no-space.js";
-import { StateClosed } from "../../library/machine/machine.js";
+import { StateClosed } from "../../library/for-products/errors.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
 import type { StoreSizes } from "../kv/sizes.js";
 import { EntryCopy } from "./entry-copy.js";

@@ -4,8 +4,7 @@
 import { type FileHandle, open, readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { isIoError, readAgain } from "../../base/io-error.js";
-import { removeFile, renameFile, syncDirectory } from "../../library/node/directory/file-names.js";
-import { makeDirectory } from "../../library/node/directory/make-directory.js";
+import { makeDirectory, removeFile, renameFile, syncDirectory } from "../../library/for-products/files.js";
 
 /** If the process survives this long after opening the store, the store did not cause its death. */
 const YOUNG_MS = 30_000;

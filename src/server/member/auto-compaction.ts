@@ -2,7 +2,7 @@
 
 import type { Timers } from "../../base/clock.js";
 import { every } from "../../base/wait.js";
-import type { Logger } from "../../library/replica/status.js";
+import type { Logger } from "../../library/for-products/replicas.js";
 import type { KvReplica } from "../etcd/calls/kv-replica.js";
 import type { Access } from "../kv/requests/authorize.js";
 import { type CompactionRule, type CompactionSchedule, scheduleOf } from "./compaction-schedule.js";

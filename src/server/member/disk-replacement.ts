@@ -5,13 +5,20 @@
 
 import { parseHostPort } from "../../base/host-port.js";
 import { sleep } from "../../base/wait.js";
-import { setAside } from "../../library/node/directory/set-aside.js";
-import { isOfDirectory } from "../../library/node/directory/whose-directory.js";
-import { type Ousted, type Ousting, readOusting } from "../../library/replica/health/ousted-file.js";
-import { keepAsking, newestAssignment } from "../../library/replica/startup/asking.js";
-import { JoinInterrupted } from "../../library/replica/startup/decide.js";
-import type { Logger } from "../../library/replica/status.js";
-import { mayHaveTakenPart } from "../../library/wal/open-log.js";
+import {
+  JoinInterrupted,
+  keepAsking,
+  type Logger,
+  newestAssignment,
+} from "../../library/for-products/replicas.js";
+import {
+  isOfDirectory,
+  mayHaveTakenPart,
+  type Ousted,
+  type Ousting,
+  readOusting,
+  setAside,
+} from "../../library/for-products/storage.js";
 import type { ReplacementHost } from "./host.js";
 
 const ASK_MS = 1000;

@@ -2,11 +2,13 @@
 // draws a random number or touches a file of its own, so the simulated server runs the member that we ship.
 
 import type { Clock } from "../../base/clock.js";
-import type { BackupOwner, BackupPlan } from "../../library/node/backup/plan.js";
-import type { Directory } from "../../library/node/backup/scheduled-backups.js";
-import type { DataDirectory } from "../../library/node/directory/set-aside.js";
-import type { Platform } from "../../library/node/platform.js";
-import type { Ask } from "../../library/replica/startup/asking.js";
+import type { Ask, Platform } from "../../library/for-products/replicas.js";
+import type {
+  BackupOwner,
+  BackupPlan,
+  DataDirectory,
+  Directory,
+} from "../../library/for-products/storage.js";
 import type { EtcdApi } from "../etcd/api.js";
 import type { PasswordHasher } from "../etcd/auth/passwords.js";
 import type { StoreDisk } from "../etcd/calls/store-status.js";

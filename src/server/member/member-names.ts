@@ -1,5 +1,5 @@
 // Operators know a member as `member list` shows it: by name, or by etcd's id until it has one.
-import type { FaultCode } from "../../library/faults/fault-code.js";
+import type { FaultCode } from "../../library/for-products/errors.js";
 import { memberIdOf } from "../etcd/calls/member-id.js";
 import type { Names } from "../wording.js";
 

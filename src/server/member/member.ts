@@ -4,15 +4,14 @@
 import { isForeseen } from "../../base/thrown.js";
 import {
   checkReplica,
+  diskTimes,
+  type Logger,
   type OwnOptions,
   type ReplicaOptions,
   type StartedReplica,
   startReplica,
-} from "../../library/create-replica.js";
-import type { BackupPlan } from "../../library/node/backup/plan.js";
-import { ScheduledBackups } from "../../library/node/backup/scheduled-backups.js";
-import { diskTimes } from "../../library/node/directory/disk-times.js";
-import type { Logger } from "../../library/replica/status.js";
+} from "../../library/for-products/replicas.js";
+import { type BackupPlan, ScheduledBackups } from "../../library/for-products/storage.js";
 import { type ApiOptions, type AuthOptions, type EtcdApi, startEtcdApi } from "../etcd/api.js";
 import type { KvReplica } from "../etcd/calls/kv-replica.js";
 import { AlarmBoard } from "../etcd/services/alarm-board.js";

@@ -4,7 +4,7 @@
 import { formatSize } from "../../base/byte-size.js";
 import type { Timers } from "../../base/clock.js";
 import { repeat } from "../../base/wait.js";
-import type { Logger } from "../../library/replica/status.js";
+import type { Logger } from "../../library/for-products/replicas.js";
 import { DEFAULT_LIMITS, MESSAGE_OVERHEAD_BYTES } from "../etcd/calls/limits.js";
 import type { MemberMemory } from "../etcd/calls/member-memory.js";
 

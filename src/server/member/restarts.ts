@@ -3,11 +3,9 @@
 
 import type { Clock } from "../../base/clock.js";
 import { inTime } from "../../base/wait.js";
-import { StateCorrupt } from "../../library/machine/machine.js";
-import { Ousted } from "../../library/replica/health/ousted-file.js";
-import { MemberRemoved } from "../../library/replica/members/member-error.js";
-import { JoinInterrupted } from "../../library/replica/startup/decide.js";
-import type { Logger } from "../../library/replica/status.js";
+import { MemberRemoved, StateCorrupt } from "../../library/for-products/errors.js";
+import { JoinInterrupted, type Logger } from "../../library/for-products/replicas.js";
+import { Ousted } from "../../library/for-products/storage.js";
 import type { DiskReplacement } from "./disk-replacement.js";
 import type { Member } from "./member.js";
 

@@ -3,9 +3,13 @@
 /// <reference lib="esnext.disposable" preserve="true" />
 import { checkKnown } from "../../base/known-options.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
-import { embed } from "../../library/api/embed.js";
-import { checkReplica, type ReplicaOptions, startReplica } from "../../library/create-replica.js";
-import { REPLICA_OPTIONS } from "../../library/node/replica-options.js";
+import {
+  checkReplica,
+  embed,
+  REPLICA_OPTIONS,
+  type ReplicaOptions,
+  startReplica,
+} from "../../library/for-products/replicas.js";
 import { facadeOf } from "../shared/api/facade.js";
 import { wholeNumber } from "../shared/api/listen-options.js";
 import { listen } from "../shared/api/listener.js";

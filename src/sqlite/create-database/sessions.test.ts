@@ -1,9 +1,9 @@
 // Sessions on a simulated cluster: what the search `sqlite` does not draw, and what each limit and refusal says.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Topic } from "../../library/replica/calls/questions.js";
 import type { TestClient } from "../shared/hrana/client-for-tests.js";
 import { Answer, encodeLockRequest, Wish } from "../shared/writers/lock-keeper.js";
+import { SqlTopic } from "../shared/writers/topics.js";
 import { DatabaseCluster, MOST_ANSWER_BYTES, olderDriver, TIMEOUTS } from "./cluster-for-tests.js";
 import type { DatabaseMachine } from "./machine/machine.js";
 
@@ -253,7 +253,7 @@ onCluster(
   async (_one, _two, world) => {
     const ask = async (from: number, wish: Wish, number: number) => {
       const question = encodeLockRequest({ from, wish, number, leaseMs: 1000 });
-      return (await world.replica(world.leader).askLeader(question, { topic: Topic.writeLock }))[0];
+      return (await world.replica(world.leader).askLeader(question, { topic: SqlTopic.writeLock }))[0];
     };
     await ask(8, Wish.acquire, 1);
     const waiting = ask(9, Wish.acquire, 1);

@@ -3,7 +3,7 @@
 // only refuse it.
 
 import { SINCE } from "../../base/protocol-versions.js";
-import { encodeProgress, importedProgress } from "../../library/machine/progress.js";
+import { encodeProgress, importedProgress } from "../../library/for-products/machines.js";
 import { dropHeldTable, machineOf } from "../shared/files/held-table.js";
 import { checkQuotes } from "../shared/migrations/double-quotes.js";
 import type { Migration } from "../shared/migrations/migration.js";

@@ -1,8 +1,7 @@
 // Finds out how many of the program's migrations an existing database has. Rule: they must be the program's first
 // ones, or the cluster would run one of them again and skip another.
 import { decodeUtf8 } from "../../base/utf8.js";
-import { conflictOfScripts } from "../../library/machine/manifest.js";
-import { decodeProgress } from "../../library/machine/progress.js";
+import { conflictOfScripts, decodeProgress } from "../../library/for-products/machines.js";
 import { type Migration, sumOf } from "../shared/migrations/migration.js";
 import {
   DRIZZLE_TABLE,

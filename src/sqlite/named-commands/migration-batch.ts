@@ -2,9 +2,8 @@
 // of them take effect or none does.
 import { rmSync } from "node:fs";
 import { messageOf } from "../../base/thrown.js";
-import { StateCorrupt } from "../../library/machine/machine.js";
-import { MigrationFailed } from "../../library/machine/migration-failed.js";
-import type { CommandContext } from "../../library/machine/named-functions.js";
+import { StateCorrupt } from "../../library/for-products/errors.js";
+import { type CommandContext, MigrationFailed } from "../../library/for-products/machines.js";
 import type { SqlState } from "./sql-state.js";
 
 export interface Batch {

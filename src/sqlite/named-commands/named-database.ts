@@ -4,7 +4,7 @@ import { statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
-import type { StatePlace } from "../../library/machine/machine.js";
+import type { StatePlace } from "../../library/for-products/machines.js";
 import type { Migration } from "../shared/migrations/migration.js";
 import { inPrismaOrder, TOOLS } from "../shared/migrations/tool-tables.js";
 import type { Sqlite } from "../shared/native/connection.js";

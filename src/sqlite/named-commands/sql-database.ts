@@ -1,6 +1,5 @@
 // The database as commands and queries see it. It belongs to no connection, so a program may keep its statements.
-import { describeKind } from "../../library/machine/plain.js";
-import { isPromise } from "../../library/machine/synchronous.js";
+import { describeKind, isPromise } from "../../library/for-products/machines.js";
 import { ByForm, type RowForm } from "../shared/native/connection.js";
 import { type Examined, examine } from "../shared/text/examine.js";
 

@@ -2,24 +2,21 @@
 import { checkKnown } from "../../base/known-options.js";
 import { messageOf } from "../../base/thrown.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
+import { MachineMismatch, StateCorrupt } from "../../library/for-products/errors.js";
 import {
+  type AnyFunctions,
+  type CallOf,
+  type CheckedCommands,
+  type CheckedNames,
+  type CommandFunctions,
   type DurableState,
-  MachineMismatch,
-  StateCorrupt,
+  makeSlot,
+  type NamedState,
+  namedCommands,
+  type QueryFunctions,
+  type ResultOf,
   type StateMachine,
-} from "../../library/machine/machine.js";
-import { namedCommands } from "../../library/machine/named-commands.js";
-import type {
-  AnyFunctions,
-  CallOf,
-  CheckedCommands,
-  CheckedNames,
-  CommandFunctions,
-  QueryFunctions,
-  ResultOf,
-} from "../../library/machine/named-functions.js";
-import type { NamedState } from "../../library/machine/named-state.js";
-import { makeSlot } from "../../library/machine/slot.js";
+} from "../../library/for-products/machines.js";
 import { withStandardQuotes } from "../shared/migrations/double-quotes.js";
 import { type Migration, migrationOf, sumOf, type WrittenMigration } from "../shared/migrations/migration.js";
 import { migrationsIn } from "../shared/migrations/migration-folder.js";

@@ -1,9 +1,9 @@
 // Turns a backup into an ordinary SQLite file, on which Drizzle's or Prisma's migrator can go on.
 import { checkKnown } from "../../base/known-options.js";
-import { decodeProgress } from "../../library/machine/progress.js";
-import { SQLITE_MAGIC as MAGIC } from "../../library/node/database-file.js";
-import { withBackup } from "../../library/node/embedded-storage.js";
-import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
+import { BadBackup } from "../../library/for-products/errors.js";
+import { SQLITE_MAGIC as MAGIC } from "../../library/for-products/files.js";
+import { decodeProgress } from "../../library/for-products/machines.js";
+import { withBackup } from "../../library/for-products/storage.js";
 import { dropHeldTable, machineOf } from "./files/held-table.js";
 import { writeNewFile } from "./files/new-file.js";
 import { writeToolTable } from "./migrations/tool-tables.js";

@@ -6,9 +6,9 @@ import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
-import { Topic } from "../../../src/library/replica/calls/questions.js";
 import { MemoryDisk } from "../../../src/library/wal/memory-disk.js";
 import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
+import { SqlTopic } from "../../../src/sqlite/shared/writers/topics.js";
 import { openPageMachine } from "../../../test/support/page-cluster.js";
 import { MemoryPageDisk } from "../../../test/support/page-disk.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
@@ -123,7 +123,7 @@ async function harass({ dice, world, servers }: Stage): Promise<void> {
     });
     if (world.leader === 0) continue;
     const { replica } = world.life(world.leader);
-    replica.askLeader(question, { topic: Topic.writeLock }).catch((error: Error) => {
+    replica.askLeader(question, { topic: SqlTopic.writeLock }).catch((error: Error) => {
       if (!isBusy(error)) world.fail(error);
     });
   }

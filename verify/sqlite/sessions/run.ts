@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
-import { Topic } from "../../../src/library/replica/calls/questions.js";
 import { DatabaseCluster, olderDriver } from "../../../src/sqlite/create-database/cluster-for-tests.js";
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
 import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
+import { SqlTopic } from "../../../src/sqlite/shared/writers/topics.js";
 import { injects, trace } from "../../search/current-run.js";
 import { Dice } from "../../server/world/dice.js";
 import { Schema } from "../schema.js";
@@ -224,7 +224,7 @@ export class SessionsRun implements Stage {
       leaseMs: 0,
     });
     try {
-      await this.world.replica(this.dice.pick(IDS)).askLeader(question, { topic: Topic.writeLock });
+      await this.world.replica(this.dice.pick(IDS)).askLeader(question, { topic: SqlTopic.writeLock });
     } catch (error) {
       if (!isBusy(error)) throw error;
     }

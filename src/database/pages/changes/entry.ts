@@ -1,6 +1,6 @@
 // What the log holds, and its bytes. A transaction is one `commit`, after any number of `piece`s with the same id.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { MachineMismatch } from "../../../library/machine/machine.js";
+import { MachineMismatch } from "../../../library/for-products/errors.js";
 import { type StateId, stateIdOf } from "../blocks.js";
 import { MalformedEntry } from "./patches.js";
 

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { isMainThread } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
-import type { StatePlace } from "../../../library/machine/machine.js";
-import { renameFile, syncDirectory } from "../../../library/node/directory/file-names.js";
+import { renameFile, syncDirectory } from "../../../library/for-products/files.js";
+import type { StatePlace } from "../../../library/for-products/machines.js";
 import type { PageDisk, ReadableFile, ScratchDisk, StoredFile, TemporaryFile } from "./disk.js";
 
 /** Where the pages of a data directory are. */

@@ -1,7 +1,7 @@
 // The small commits that are in flight, each on top of the last, so that a writer need not wait for their round. The
 // chain travels with the write lock. It is only a forecast of the log: rule 1 still decides about every entry.
 // Rule 8: nobody learns how a transaction has ended until all that it ran on top of is applied.
-import { waitUntil } from "../../../library/api/waiting.js";
+import { waitUntil } from "../../../library/for-products/replicas.js";
 import { FIRST_ID, type StateId } from "../blocks.js";
 import { decodeHandover, encodeHandover, type Link } from "../changes/links.js";
 import type { Changes } from "../changes/overlay.js";

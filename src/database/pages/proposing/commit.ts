@@ -3,7 +3,6 @@
 import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { isNoSpace } from "../../../base/no-space.js";
-import { pause, waitUntil } from "../../../library/api/waiting.js";
 import {
   CommandRefused,
   isBusy,
@@ -11,7 +10,8 @@ import {
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "../../../library/replica/calls/errors.js";
+} from "../../../library/for-products/errors.js";
+import { pause, waitUntil } from "../../../library/for-products/replicas.js";
 import type { StateId } from "../blocks.js";
 import type { Entry, PieceEntry } from "../changes/entry.js";
 import type { Changes, Piece } from "../changes/overlay.js";

@@ -2,8 +2,8 @@
 // only wait for space. A small transaction asks this replica's disk, and a large one also those of a majority (rule 6).
 import { formatSize } from "../../../base/byte-size.js";
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { isBusy, NoSpace } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { isBusy, NoSpace } from "../../../library/for-products/errors.js";
+import { SqlTopic } from "../../../sqlite/shared/writers/topics.js";
 import { BLOCK_BYTES } from "../blocks.js";
 import type { Changes } from "../changes/overlay.js";
 import { type PageReplica, storeOf } from "../machine.js";
@@ -27,7 +27,7 @@ export function answerAboutRoom(replica: PageReplica): void {
     const writer = ByteWriter.forShort();
     writer.varint(ownRoom(replica));
     return writer.take();
-  }, Topic.room);
+  }, SqlTopic.room);
 }
 
 /** Throws `NoSpace`. */
@@ -59,7 +59,7 @@ export function checkRoomOfMajority(replica: PageReplica, bytes: number): Promis
 
 async function roomOf(replica: PageReplica, member: number): Promise<number | null> {
   try {
-    return new ByteReader(await replica.askMember(member, Topic.room, new Uint8Array(0))).varint();
+    return new ByteReader(await replica.askMember(member, SqlTopic.room, new Uint8Array(0))).varint();
   } catch (error) {
     if (isBusy(error)) return null;
     throw error;

@@ -2,7 +2,7 @@
 // proper afterwards. So one of the two files is whole at any time.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
-import { MachineMismatch } from "../../../library/machine/machine.js";
+import { MachineMismatch } from "../../../library/for-products/errors.js";
 import { BLOCK_BYTES, blockCount } from "../blocks.js";
 import { Damaged, readExactly, type StoredFile } from "../files/disk.js";
 import { decodeSummary, encodeSummary, FIRST_SUMMARY, type Summary, type Tally } from "./summary.js";

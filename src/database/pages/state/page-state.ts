@@ -3,7 +3,7 @@
 // Rule 7: `apply` changes only memory. It is synchronous, and every write to a stored file is not.
 import { assert } from "../../../base/assert.js";
 import { isNoSpace } from "../../../base/no-space.js";
-import type { ScrubStep } from "../../../library/machine/machine.js";
+import type { ScrubStep } from "../../../library/for-products/machines.js";
 import { BLOCK_BYTES, blockCount, type Snapshot, ZERO_BLOCK } from "../blocks.js";
 import type { CommitEntry, Entry, PieceEntry } from "../changes/entry.js";
 import { applyPatches, type Block, MalformedEntry } from "../changes/patches.js";

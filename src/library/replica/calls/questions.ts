@@ -9,7 +9,10 @@ import { Overloaded, Unavailable } from "./errors.js";
 /** Questions without an answer. */
 const WINDOW = 65_536;
 
-/** Which part of a program asks, and answers. A new one needs no protocol version: an older leader has no answer. */
+/**
+ * Which part of the library asks, and answers. A product has its own `topics.ts`, with other numbers than these. A new
+ * one needs no protocol version: an older leader has no answer.
+ */
 export const Topic = {
   /** What the embedding program asks. */
   program: 0,
@@ -23,31 +26,13 @@ export const Topic = {
   relay: 4,
   /** Who is to lead: see `leadership/preferred-leader.ts`. */
   leadership: 5,
-  /** The types of objects in this program: see `objects/node/catalog-keeper.ts`. */
-  catalog: 6,
-  /** Object commands that the leader is asked to run: see `objects/node/calls/forwarder.ts`. */
-  tasks: 7,
-  /** Which replica may write: see `sqlite/shared/writers/lock-keeper.ts`. */
-  writeLock: 8,
-  /** A query of an object, from a node with an older program: see `objects/node/deploys/forwarded-queries.ts`. */
-  objectQueries: 12,
-  /** To any member. Which shapes of objects its program expects: see `objects/node/deploys/fitting-leader.ts`. */
-  shapes: 13,
   /** To any member. Whose state to keep: see `health/kept-state.ts`. */
   keptState: 16,
   /** To any member. Its time of day: see `time/cluster-clock.ts`. */
   clock: 17,
   /** To any member. Whether its state has a slot as it was first executed: see `health/known-past.ts`. */
   past: 18,
-  /** To any member. What its SQLite makes of an entry: see `sqlite/create-database/sessions/mixed-versions.ts`. */
-  trial: 19,
-  /** To any member. For whom to keep the write lock: see `sqlite/shared/writers/reservation.ts`. */
-  reservation: 30,
-  /** To any member. The free space on its disk: see `sqlite/create-database/sessions/room.ts`. */
-  room: 31,
-  /** From here on, those of the server, which also uses `program` for leases. See `alarm-board.ts`. */
-  alarms: 64,
-  /** The library uses this one too: see `backup-turns.ts`. */
+  /** Whose turn it is to save a backup: see `backup-turns.ts`. */
   backups: 70,
 } as const;
 

@@ -10,9 +10,9 @@ import {
   makeGenesis,
 } from "../../../paxos/cluster/genesis.js";
 import { fault, REPLICA, Sentence, say, type Words } from "../../faults/sentence.js";
-import { plainToken, shardsDifference } from "../../wal/shard-option.js";
 import { skippedReleaseText } from "../../wire/handshake.js";
 import type { Assignment, PeerInfo, Pledge } from "../../wire/newcomer.js";
+import { plainToken, shardsDifference } from "../../wire/shard-option.js";
 import { newestAssignment } from "../startup/asking.js";
 import type { DiscoverySettings } from "./settings.js";
 import { type Asked, type Asker, infoIn, peersIn } from "./trust.js";

@@ -27,8 +27,8 @@ import {
   ownershipRefusal,
   ownNameIn,
 } from "../../wal/ownership.js";
-import { CORRECT_SHARDS, type ShardOption, shardsDifference, tokenIn } from "../../wal/shard-option.js";
 import type { Assignment } from "../../wire/newcomer.js";
+import { CORRECT_SHARDS, type ShardOption, shardsDifference, tokenIn } from "../../wire/shard-option.js";
 import { Unavailable } from "../calls/errors.js";
 import type { ReplicaConfig } from "../replica-config.js";
 

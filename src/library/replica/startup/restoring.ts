@@ -13,7 +13,7 @@ import type { Disk } from "../../wal/disk.js";
 import { GENESIS_NAME, makeRestored, readIdentity } from "../../wal/identity.js";
 import { isKeptCopy, isMemberFile } from "../../wal/member-files.js";
 import { mayHaveTakenPart } from "../../wal/open-log.js";
-import { CORRECT_SHARDS, plainToken, shardsRestored } from "../../wal/shard-option.js";
+import { CORRECT_SHARDS, plainToken, shardsRestored } from "../../wire/shard-option.js";
 import type { Backup } from "../snapshots/backup.js";
 import { BadBackup } from "../snapshots/bad-backup.js";
 import { SnapshotFiles } from "../snapshots/files.js";

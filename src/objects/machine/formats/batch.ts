@@ -2,7 +2,7 @@
 // of its fields.
 import { assert } from "../../../base/assert.js";
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
+import { stateBytes, stateIn } from "../../../library/for-products/machines.js";
 import type { TableName } from "../../store/database.js";
 import type { Batch, Ending, Rerun, SlowCommand, Write } from "../batch.js";
 import { readList, readTicket, readValue, writeList, writeTicket, writeValue } from "./call.js";

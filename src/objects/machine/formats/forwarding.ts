@@ -1,6 +1,6 @@
 // The bytes of the questions that take tasks to the leader, and of its answers. They are a released format.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
+import { stateBytes, stateIn } from "../../../library/for-products/machines.js";
 import type { CallTask, RemoteTask } from "../tasks.js";
 import { readCall, readList, readValue, writeCall, writeList, writeValue } from "./call.js";
 import type { EncodedValue } from "./value.js";

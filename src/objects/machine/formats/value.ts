@@ -1,8 +1,8 @@
 // Arguments, results and refusals, encoded to be kept for a repetition or sent to another node. Refusals are kept too:
 // otherwise a delayed first attempt could succeed after the caller was told that the second was refused.
 import { messageOf } from "../../../base/thrown.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { StateNotWritable } from "../../../library/machine/machine.js";
+import { StateNotWritable } from "../../../library/for-products/errors.js";
+import { stateBytes, stateIn } from "../../../library/for-products/machines.js";
 import { encodeLimited } from "../../store/records.js";
 
 const MOST_TEXT = 4096;

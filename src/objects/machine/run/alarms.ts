@@ -1,5 +1,5 @@
 // Runs an object's first alarm. Rule: it is deleted in the same step, and if it fails it only gets a later time.
-import { copyOf } from "../../../library/machine/copy.js";
+import { copyOf } from "../../../library/for-products/machines.js";
 import type { Alarm } from "../../store/records.js";
 import { ObjectFailed, SET_ASIDE } from "../object-failed.js";
 import type { DueAlarm } from "../operations.js";

@@ -3,11 +3,16 @@
 // and uses what it gets if that agrees with the plain form (O4).
 import { bytesEqual } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
-import { copyOf } from "../../../library/machine/copy.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { StateNotWritable } from "../../../library/machine/machine.js";
-import { OBJECT } from "../../../library/machine/state-format.js";
-import { FOREIGN, flawOf, kindOf } from "../../../library/machine/storable.js";
+import { StateNotWritable } from "../../../library/for-products/errors.js";
+import {
+  copyOf,
+  FOREIGN,
+  flawOf,
+  kindOf,
+  OBJECT,
+  stateBytes,
+  stateIn,
+} from "../../../library/for-products/machines.js";
 import { decodeObject, encodeObject } from "../../store/records.js";
 import type { Rerun } from "../batch.js";
 import { type CatalogEntry, shapeOf } from "../catalog.js";

@@ -1,8 +1,7 @@
 // What a command asks for through its context. None of it happens unless the command succeeds.
 import { checkKnown } from "../../../base/known-options.js";
-import { copyOf } from "../../../library/machine/copy.js";
-import { checkData, treeOf } from "../../../library/machine/json-value.js";
-import { shown } from "../../../library/node/option-values.js";
+import { shown } from "../../../library/for-products/files.js";
+import { checkData, copyOf, treeOf } from "../../../library/for-products/machines.js";
 import type { Message } from "../../store/message-records.js";
 import { type Alarm, type Effect, encodeEffect, encodeLimited } from "../../store/records.js";
 import type { CatalogEntry } from "../catalog.js";

@@ -1,8 +1,7 @@
 // The one way to run a command of the program, for a call, an alarm or a message: `prepare`, and then `runCommand`.
-import { stateIn } from "../../../library/machine/json-state.js";
-import { MachineMismatch } from "../../../library/machine/machine.js";
-import { isPromise } from "../../../library/machine/synchronous.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+
+import { MachineMismatch, Unavailable } from "../../../library/for-products/errors.js";
+import { isPromise, stateIn } from "../../../library/for-products/machines.js";
 import { type Alarm, encodeLimited, encodeObject, type ObjectValue } from "../../store/records.js";
 import { shapeOf } from "../catalog.js";
 import { typeIn } from "../ids.js";

@@ -1,7 +1,8 @@
 // Calls the program within the time limit of its task (O5). Rule: a command that has hit the final limit gets only the
 // short one for a while, or many objects with the same bug would keep their shard busy for good (O12).
-import { stateBytes } from "../../../library/machine/json-state.js";
-import { Overloaded } from "../../../library/replica/calls/errors.js";
+
+import { Overloaded } from "../../../library/for-products/errors.js";
+import { stateBytes } from "../../../library/for-products/machines.js";
 import { STOPPED_PREFIX } from "../../store/message-records.js";
 import { typeIn } from "../ids.js";
 import { TookTooLong, within } from "../time-limit.js";

@@ -2,9 +2,8 @@
 // Rule: a message leaves its inbox in the batch in which it runs, and one that cannot run holds up only that inbox
 // (O7).
 import { assert } from "../../../base/assert.js";
-import { copyOf } from "../../../library/machine/copy.js";
-import { stateIn } from "../../../library/machine/json-state.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
+import { copyOf, stateIn } from "../../../library/for-products/machines.js";
 import {
   contentOf,
   DEAD_PREFIX,

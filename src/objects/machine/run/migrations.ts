@@ -1,8 +1,5 @@
 // Brings the state of an object to the shape that the catalog asks for.
-import { copyOf } from "../../../library/machine/copy.js";
-import { MAP, OBJECT, SET } from "../../../library/machine/state-format.js";
-import { kindOf } from "../../../library/machine/storable.js";
-import { isPromise } from "../../../library/machine/synchronous.js";
+import { copyOf, isPromise, kindOf, MAP, OBJECT, SET } from "../../../library/for-products/machines.js";
 import { encodeLimited, encodeObject, type ObjectValue } from "../../store/records.js";
 import type { CatalogEntry } from "../catalog.js";
 import { keyIn, typeIn } from "../ids.js";

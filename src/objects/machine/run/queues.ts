@@ -1,7 +1,7 @@
 // Puts messages into queues, and takes them out. A message for an object of the same shard goes into its inbox, and any
 // other into the channel to its shard. Rule: a message is in its sender's batch, so it exists exactly if that does
 // (O6).
-import { Overloaded } from "../../../library/replica/calls/errors.js";
+import { Overloaded } from "../../../library/for-products/errors.js";
 import {
   channelOf,
   contentOf,

@@ -1,7 +1,7 @@
 // What all steps of this folder are given. They read and change a draft, and nothing else. The leader runs them for its
 // tasks; for a command that Synod 0.4.0 has logged, every copy does.
 import { assert } from "../../../base/assert.js";
-import { MachineMismatch, StateCorrupt } from "../../../library/machine/machine.js";
+import { MachineMismatch, StateCorrupt } from "../../../library/for-products/errors.js";
 import type { Catalog, CatalogEntry } from "../catalog.js";
 import type { Draft } from "../draft.js";
 import { typeIn } from "../ids.js";

@@ -1,8 +1,7 @@
 // Performs one task of the leader on its draft.
 import { unreachable } from "../../../base/assert.js";
 import { crc32 } from "../../../base/crc32.js";
-import { copyOf } from "../../../library/machine/copy.js";
-import { treeOf } from "../../../library/machine/json-value.js";
+import { copyOf, treeOf } from "../../../library/for-products/machines.js";
 import { deltaOf } from "../../store/delta.js";
 import type { Ending, Rerun } from "../batch.js";
 import { decodeValue, type EncodedValue, encodeRefusal } from "../formats/value.js";

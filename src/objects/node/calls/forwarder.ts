@@ -3,8 +3,7 @@
 // Rule: a network may lose a question, so the leader takes a member's questions only without a gap. After any failure,
 // the member gives up all that are open and begins a new series, in which its callers try again in order.
 import { assert } from "../../../base/assert.js";
-import { Closed, NoSpace, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { Closed, NoSpace, OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
 import {
   decodeAnswers,
   decodeQuestion,
@@ -24,6 +23,7 @@ import {
 import { mayPass } from "../../machine/missing-command.js";
 import { revived } from "../../machine/revived.js";
 import type { CallTask, RemoteTask } from "../../machine/tasks.js";
+import { ObjectTopic } from "../../machine/topics.js";
 import type { Asker } from "../leader/batch-maker.js";
 import type { Runner } from "../leader/runner.js";
 import type { ObjectReplica } from "./group-log.js";
@@ -66,7 +66,7 @@ export class Forwarder {
     this.#replica = replica;
     this.#runner = runner;
     this.#isOnlyShard = isOnlyShard;
-    replica.answerQuestions((question) => this.#answer(question), Topic.tasks);
+    replica.answerQuestions((question) => this.#answer(question), ObjectTopic.tasks);
     replica.waiters.observe(() => {
       // A timer would keep the process alive.
       if (!replica.isOpen && this.#open.size === 0) this.#giveUpOpen("this node is closed");
@@ -105,7 +105,7 @@ export class Forwarder {
     const question = { asker: options.id, series: this.#series.name, number: this.#series.next++, tasks };
     this.#open.set(waiting, clock.now());
     this.#timer ??= clock.at(clock.now() + options.electionMs, this.#checkSilence);
-    this.#replica.askLeader(encodeQuestion(question), { topic: Topic.tasks }).then(
+    this.#replica.askLeader(encodeQuestion(question), { topic: ObjectTopic.tasks }).then(
       (answer) => this.#onAnswer(waiting, decodeAnswers(answer)),
       (error: Error) => this.#open.has(waiting) && this.#giveUpOpen(error.message),
     );

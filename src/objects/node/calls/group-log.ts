@@ -1,6 +1,6 @@
 // The log of one Paxos group of objects, as its member writes to it.
 import { sleep } from "../../../base/wait.js";
-import type { Replica } from "../../../library/replica/replica.js";
+import type { Replica } from "../../../library/for-products/replicas.js";
 import { encodeOperation, MARK } from "../../machine/formats/log.js";
 import type { Operation } from "../../machine/operations.js";
 import type { LogCommand, LogQuery } from "../../object-machine.js";

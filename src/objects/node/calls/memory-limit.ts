@@ -1,6 +1,6 @@
 // Limits the memory for the calls that wait on a node. With shards, the tables of all of them share one limit.
 import { assert } from "../../../base/assert.js";
-import { Overloaded } from "../../../library/replica/calls/errors.js";
+import { Overloaded } from "../../../library/for-products/errors.js";
 
 export class MemoryLimit {
   readonly #mostBytes: number;

@@ -1,6 +1,6 @@
 // The way of a task that is no command, such as `cancel`, with one shard. Such a task may be repeated, and so needs
 // neither a ticket nor a place among the node's calls, which it would only hold up.
-import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
+import { OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
 import type { ForgetType, RemoteTask } from "../../machine/tasks.js";
 import type { Group } from "../group.js";
 import { type Failure, type OpenCall, OpenCalls, type OpenCallsOptions, type Way } from "./open-calls.js";

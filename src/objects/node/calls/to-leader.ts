@@ -10,7 +10,7 @@ import {
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "../../../library/replica/calls/errors.js";
+} from "../../../library/for-products/errors.js";
 import type { Ending } from "../../machine/batch.js";
 import { type EncodedValue, memoryFor } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";

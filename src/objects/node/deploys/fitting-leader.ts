@@ -1,12 +1,12 @@
 // Finds a leader whose program expects the shape that the objects have (O10). Paxos may elect any voter, so a leader
 // with another program runs nothing and hands over. If its program is newer and no other node can take over, it puts
 // its own migrations in force.
-import { failsUnlessBusy } from "../../../library/api/busy.js";
-import { pause, waitUntil } from "../../../library/api/waiting.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { MachineMismatch } from "../../../library/machine/machine.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+
+import { MachineMismatch } from "../../../library/for-products/errors.js";
+import { stateBytes, stateIn } from "../../../library/for-products/machines.js";
+import { failsUnlessBusy, pause, waitUntil } from "../../../library/for-products/replicas.js";
 import { type Expectation, entryExpectedBy, type Fit, fitOf } from "../../machine/shapes.js";
+import { ObjectTopic } from "../../machine/topics.js";
 import type { Group } from "../group.js";
 
 /** For how long a leader that is ahead looks for a copy that fits. Calls wait meanwhile. */
@@ -20,7 +20,7 @@ type Offer = ReadonlyMap<string, Expectation> | null;
 export async function keepLeaderFitting(group: Group): Promise<void> {
   const { replica, objects } = group;
   replica.wantsToLead = () => objects.mayLead;
-  replica.answerQuestions(async () => stateBytes({ offer: offerOf(group) }), Topic.shapes);
+  replica.answerQuestions(async () => stateBytes({ offer: offerOf(group) }), ObjectTopic.shapes);
   while (replica.isOpen) {
     await waitUntil(
       replica,
@@ -51,7 +51,7 @@ async function makeWay(group: Group): Promise<void> {
   const useful: readonly Fit[] = objects.fit === "ahead" ? ["fits"] : ["fits", "ahead"];
   let successor = 0;
   const ask = async (id: number): Promise<void> => {
-    const { offer } = stateIn(await replica.askMember(id, Topic.shapes, new Uint8Array(0))) as {
+    const { offer } = stateIn(await replica.askMember(id, ObjectTopic.shapes, new Uint8Array(0))) as {
       offer: Offer;
     };
     if (offer === null || !useful.includes(fitOf(catalog.entries, offer))) return;

@@ -1,16 +1,16 @@
 // Has the leader answer the queries of a node whose program is older than the shape of the objects (O10). They are
 // all linearizable, so that even a local one shows the node's own calls.
 import type { CancelSignal } from "../../../base/cancel.js";
-import { pause } from "../../../library/api/waiting.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { isBusy, Unavailable } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { isBusy, Unavailable } from "../../../library/for-products/errors.js";
+import { stateBytes, stateIn } from "../../../library/for-products/machines.js";
+import { pause } from "../../../library/for-products/replicas.js";
 import { decodeValue, type EncodedValue, encodeRefusal } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";
 import type { Objects } from "../../machine/objects.js";
 import type { Query } from "../../machine/reading.js";
 import { revived } from "../../machine/revived.js";
 import { encodeAnswer } from "../../machine/run/classes.js";
+import { ObjectTopic } from "../../machine/topics.js";
 import type { ObjectReplica } from "../calls/group-log.js";
 
 const RETRY_MS = 50;
@@ -31,7 +31,7 @@ export function answerForwardedQueries(replica: ObjectReplica, objects: Objects)
     // The asker is to try the next leader.
     replica.checkOpen();
     return stateBytes({ outcome });
-  }, Topic.objectQueries);
+  }, ObjectTopic.objectQueries);
 }
 
 /** Tries until `requestTimeoutMs` has passed. */
@@ -45,7 +45,7 @@ export async function forwardQuery(
   for (;;) {
     try {
       const answer = await replica.askLeader(bytes, {
-        topic: Topic.objectQueries,
+        topic: ObjectTopic.objectQueries,
         ...(signal && { signal }),
       });
       return decodeValue((stateIn(answer) as { outcome: EncodedValue }).outcome, revived);

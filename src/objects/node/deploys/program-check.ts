@@ -1,8 +1,8 @@
 // Stops a node whose program the catalog rules out. Rule: only the latest catalog decides. A node that replays its log
 // also passes older ones, such as that of a type which has since been deleted.
-import { failsUnlessBusy } from "../../../library/api/busy.js";
-import { pause, waitUntil } from "../../../library/api/waiting.js";
-import type { MachineMismatch } from "../../../library/machine/machine.js";
+
+import type { MachineMismatch } from "../../../library/for-products/errors.js";
+import { failsUnlessBusy, pause, waitUntil } from "../../../library/for-products/replicas.js";
 import type { Objects } from "../../machine/objects.js";
 import { mismatchOf } from "../../machine/shapes.js";
 import type { Group } from "../group.js";

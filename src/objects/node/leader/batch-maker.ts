@@ -1,5 +1,5 @@
 // Runs the first tasks of the leader's queue on a draft, for one batch, each within the time limit that it needs (O5).
-import { StateCorrupt } from "../../../library/machine/machine.js";
+import { StateCorrupt } from "../../../library/for-products/errors.js";
 import type { Ending, SlowCommand } from "../../machine/batch.js";
 import type { Draft } from "../../machine/draft.js";
 import { memoryFor } from "../../machine/formats/value.js";

@@ -1,6 +1,6 @@
 // Keeps a shard's dead letters within their limits, by dropping the oldest (O11).
 import type { PlatformSignal } from "../../../base/cancel.js";
-import { pause, waitUntil } from "../../../library/api/waiting.js";
+import { pause, waitUntil } from "../../../library/for-products/replicas.js";
 import { DEAD_PREFIX } from "../../store/message-records.js";
 import type { ObjectStore } from "../../store/store.js";
 import type { Group } from "../group.js";

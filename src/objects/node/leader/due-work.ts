@@ -3,8 +3,8 @@
 import type { PlatformSignal } from "../../../base/cancel.js";
 import { messageOf } from "../../../base/thrown.js";
 import { sleep } from "../../../base/wait.js";
-import { isBusy, NoSpace } from "../../../library/replica/calls/errors.js";
-import { Waiters } from "../../../library/replica/calls/waiters.js";
+import { isBusy, NoSpace } from "../../../library/for-products/errors.js";
+import { Waiters } from "../../../library/for-products/replicas.js";
 import type { ObjectStore } from "../../store/store.js";
 import { beforeTime, type DuePlace, type DueRow, EARLIEST, NEVER } from "../../store/table.js";
 import type { Group } from "../group.js";

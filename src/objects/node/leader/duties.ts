@@ -3,8 +3,7 @@
 
 import { setMaxListeners } from "node:events";
 import { untilCanceled } from "../../../base/cancel.js";
-import { lead } from "../../../library/api/lead.js";
-import { waitUntil } from "../../../library/api/waiting.js";
+import { lead, waitUntil } from "../../../library/for-products/replicas.js";
 import type { Cluster } from "../backend.js";
 import { keepLeaderFitting } from "../deploys/fitting-leader.js";
 import { stopOnMismatch } from "../deploys/program-check.js";

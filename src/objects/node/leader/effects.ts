@@ -3,7 +3,7 @@
 import { type PlatformSignal, untilCanceled } from "../../../base/cancel.js";
 import { messageOf } from "../../../base/thrown.js";
 import { TimeIsUp } from "../../../base/wait.js";
-import { failsUnlessBusy } from "../../../library/api/busy.js";
+import { failsUnlessBusy } from "../../../library/for-products/replicas.js";
 import { keyIn, shardOf, typeIn } from "../../machine/ids.js";
 import type { EffectContext } from "../../machine/json-object.js";
 import { ObjectFailed } from "../../machine/object-failed.js";

@@ -1,7 +1,7 @@
 // What the leader looks after once a minute: the results that are kept for the sake of an effect, notes that expire,
 // and work that a wrong clock has put off.
 import type { PlatformSignal } from "../../../base/cancel.js";
-import { pause } from "../../../library/api/waiting.js";
+import { pause } from "../../../library/for-products/replicas.js";
 import { SET_ASIDE_UNTIL } from "../../machine/run/failures.js";
 import { LONGEST_RETRY_MS } from "../../machine/run/run.js";
 import { isTransientNote, noteOf, type Pin } from "../../store/message-records.js";

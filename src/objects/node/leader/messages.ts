@@ -1,7 +1,7 @@
 // Runs the messages in the inboxes of this shard, and takes those in its channels to the other shards.
 // Rule: only messages that are in the state are taken, and they are deleted only when the other shard has them (O6).
 import type { PlatformSignal } from "../../../base/cancel.js";
-import { pause, waitUntil } from "../../../library/api/waiting.js";
+import { pause, waitUntil } from "../../../library/for-products/replicas.js";
 import { shardOf } from "../../machine/ids.js";
 import type { FullInboxes, Parcel, Task } from "../../machine/tasks.js";
 import { channelOf, contentOf, messagesIn, targetOf } from "../../store/message-records.js";

@@ -3,7 +3,7 @@
 
 import type { PlatformSignal } from "../../../base/cancel.js";
 import { inTime } from "../../../base/wait.js";
-import { failsUnlessBusy } from "../../../library/api/busy.js";
+import { failsUnlessBusy } from "../../../library/for-products/replicas.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Verdict } from "../../machine/run/attempts.js";
 import { lostAttemptsOf } from "../../machine/run/attempts.js";

@@ -1,10 +1,9 @@
 // Makes a backup of all shards: the snapshot file that a node with one shard and the same objects would have.
 // Rule: it is of one instant (H10) and has every command that was acknowledged before it began, or it has caveats.
 import { rm } from "node:fs/promises";
-import type { OwnOptions } from "../../../library/create-replica.js";
-import { withBackup } from "../../../library/node/embedded-storage.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
-import { Waiters } from "../../../library/replica/calls/waiters.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
+import { type OwnOptions, Waiters } from "../../../library/for-products/replicas.js";
+import { withBackup } from "../../../library/for-products/storage.js";
 import type { Entries } from "../../machine/catalog.js";
 import { type BackupCaveats, describeCaveats } from "../../machine/caveats.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";

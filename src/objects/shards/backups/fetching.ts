@@ -3,7 +3,7 @@
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { sleep } from "../../../base/wait.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
 import { decodePiece } from "../mesh/message-format.js";
 import type { BackupRequest } from "../mesh/messages.js";
 import type { CopyReport } from "../mesh/reports.js";

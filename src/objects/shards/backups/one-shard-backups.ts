@@ -3,9 +3,8 @@
 import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../../base/thrown.js";
-import { StateCorrupt } from "../../../library/machine/machine.js";
-import { NodeDisk } from "../../../library/node/directory/node-disk.js";
-import { withBackup } from "../../../library/node/embedded-storage.js";
+import { StateCorrupt } from "../../../library/for-products/errors.js";
+import { NodeDisk, withBackup } from "../../../library/for-products/storage.js";
 import { localErrorOf } from "../../../sqlite/shared/native/driver.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import type { NodeSnapshot } from "../../node/node-snapshot.js";

@@ -3,8 +3,13 @@ import { rm, writeFile } from "node:fs/promises";
 import { assert } from "../../../base/assert.js";
 import type { PlatformSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
-import { decodeProgress, encodeProgress, NO_PROGRESS } from "../../../library/machine/progress.js";
+import {
+  decodeProgress,
+  encodeProgress,
+  NO_PROGRESS,
+  stateBytes,
+  stateIn,
+} from "../../../library/for-products/machines.js";
 import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
 import { CallSessions, dropOutcomes } from "../../machine/call-sessions.js";
 import { type Catalog, EMPTY_CATALOG, keepingEarly } from "../../machine/catalog.js";

@@ -2,8 +2,8 @@
 // shows no change between the two marks. The hold just makes that likely, so it may end early, or miss a command (H10).
 import { unreachable } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
-import type { StateSnapshot } from "../../../library/replica/status.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
+import type { StateSnapshot } from "../../../library/for-products/replicas.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import type { Group } from "../../node/group.js";
 import { encodePiece } from "../mesh/message-format.js";

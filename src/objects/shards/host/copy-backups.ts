@@ -2,9 +2,9 @@
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { messageOf } from "../../../base/thrown.js";
-import { chunksOf } from "../../../library/node/backup/local-files.js";
-import { BadBackup } from "../../../library/replica/snapshots/bad-backup.js";
-import type { RestoreSource } from "../../../library/replica/startup/restoring.js";
+import { BadBackup } from "../../../library/for-products/errors.js";
+import { chunksOf } from "../../../library/for-products/files.js";
+import type { RestoreSource } from "../../../library/for-products/storage.js";
 import { type ClusterConfig, restoredConfig } from "../../../paxos/cluster/genesis.js";
 import type { Plan } from "../mesh/plan.js";
 import { entryFor } from "../mesh/view.js";

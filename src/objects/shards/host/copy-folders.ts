@@ -1,7 +1,7 @@
 // The folders of a node's copies: `shards/SHARD-ID` in its data directory, each an ordinary one of replica ID.
 import { readdir, rename, rm } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { NodeDisk } from "../../../library/node/directory/node-disk.js";
+import { NodeDisk } from "../../../library/for-products/storage.js";
 
 export const SHARDS_NAME = "shards";
 /** Ends the name of a folder whose member may have been removed only in another history (G12). */

@@ -3,10 +3,9 @@
 
 import { assert } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
-import { MachineMismatch } from "../../../library/machine/machine.js";
-import { Waiters } from "../../../library/replica/calls/waiters.js";
-import { OUSTED_NAME, Ousted } from "../../../library/replica/health/ousted-file.js";
-import { MemberRemoved } from "../../../library/replica/members/member-error.js";
+import { MachineMismatch, MemberRemoved } from "../../../library/for-products/errors.js";
+import { Waiters } from "../../../library/for-products/replicas.js";
+import { OUSTED_NAME, Ousted } from "../../../library/for-products/storage.js";
 import type { Share } from "../../machine/saved-objects.js";
 import { type CopyReport, idleReport, type ShardMember } from "../mesh/reports.js";
 import { entryFor, type PlannedView } from "../mesh/view.js";

@@ -2,10 +2,15 @@
 // while their nodes are connected and both are running.
 
 import { ByteWriter } from "../../../base/bytes.js";
-import { say } from "../../../library/faults/sentence.js";
-import type { Identity, Network, NetworkHandlers } from "../../../library/replica/ports.js";
-import { decodeMessage, encodeMessage } from "../../../library/wire/message-codec.js";
-import type { PeerMessage } from "../../../library/wire/peer-message.js";
+import { say } from "../../../library/for-products/errors.js";
+import {
+  decodeMessage,
+  encodeMessage,
+  type Identity,
+  type Network,
+  type NetworkHandlers,
+  type PeerMessage,
+} from "../../../library/for-products/replicas.js";
 import type { FrameMessage, HubPort } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import { connectedNode, entryFor, type PlannedView } from "../mesh/view.js";

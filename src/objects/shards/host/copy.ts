@@ -1,16 +1,19 @@
 // One run of a copy: an ordinary replica of the objects of a shard. While it leads, it carries out the plan.
 
 import { unreachable } from "../../../base/assert.js";
-import { failsUnlessBusy } from "../../../library/api/busy.js";
-import { pause, waitUntil } from "../../../library/api/waiting.js";
-import { ofDataDirectory } from "../../../library/node/directory/file-errors.js";
-import type { Platform } from "../../../library/node/platform.js";
-import type { TuningOptions } from "../../../library/replica/engine/options.js";
-import { MemberError } from "../../../library/replica/members/member-error.js";
-import { removeMember } from "../../../library/replica/members/member-path.js";
-import { Replica } from "../../../library/replica/replica.js";
-import { REPLICA_SIZES } from "../../../library/replica/sizes.js";
-import { SEGMENT_BYTES } from "../../../library/wal/wal.js";
+import { MemberError } from "../../../library/for-products/errors.js";
+import { ofDataDirectory } from "../../../library/for-products/files.js";
+import {
+  failsUnlessBusy,
+  type Platform,
+  pause,
+  REPLICA_SIZES,
+  Replica,
+  removeMember,
+  type TuningOptions,
+  waitUntil,
+} from "../../../library/for-products/replicas.js";
+import { SEGMENT_BYTES } from "../../../library/for-products/storage.js";
 import { defaultConfig } from "../../../paxos/cluster/genesis.js";
 import { Paxos } from "../../../paxos/paxos.js";
 import { backlogOf } from "../../machine/inspection.js";

@@ -2,14 +2,14 @@
 
 import { unreachable } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
-import { waitUntil } from "../../../library/api/waiting.js";
 import {
   Closed,
   NoSpace,
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "../../../library/replica/calls/errors.js";
+} from "../../../library/for-products/errors.js";
+import { waitUntil } from "../../../library/for-products/replicas.js";
 import { decodeValue, type EncodedValue, encodeRefusal, memoryFor } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";
 import { mayPass } from "../../machine/missing-command.js";

@@ -1,7 +1,7 @@
 // The bytes of the messages that leave together: a header, then the rare messages as one value, and then the frequent
 // ones. Each of those begins with a byte: the shard of a frame, or a higher number for a call or a reply.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { stateBytes, stateIn } from "../../../library/machine/json-state.js";
+import { stateBytes, stateIn } from "../../../library/for-products/machines.js";
 import { readCall, readValue, writeCall, writeValue } from "../../machine/formats/call.js";
 import { decodeMessage, encodeMessage, type MessageFields, VERDICTS } from "./message-format.js";
 import type { Message } from "./messages.js";

@@ -1,8 +1,6 @@
 // What the parts of nodes send each other. A router makes requests, a host runs copies and replies, and each node's hub
 // carries the messages. Rule: all of it is plain data, so that a part may be in another process or thread.
-import type { WatchOptions } from "../../../library/api/watch.js";
-import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
-import type { ReplicaEvents } from "../../../library/replica/status.js";
+import type { ReadOptions, ReplicaEvents, WatchOptions } from "../../../library/for-products/replicas.js";
 import type { EncodedValue } from "../../machine/formats/value.js";
 import type { Page } from "../../machine/reading.js";
 import type { CallTask } from "../../machine/tasks.js";

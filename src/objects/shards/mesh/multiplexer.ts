@@ -2,8 +2,7 @@
 // Rule: both sides detect a lost bundle, so reports and watches need no periodic resending (H7).
 
 import { assert } from "../../../base/assert.js";
-import type { Identity, Network, Tunnel } from "../../../library/replica/ports.js";
-import type { BundleMessage } from "../../../library/wire/peer-message.js";
+import type { BundleMessage, Identity, Network, Tunnel } from "../../../library/for-products/replicas.js";
 import { memoryFor } from "../../machine/formats/value.js";
 import { type Bundle, decodeBundle, encodeBundle } from "./bundle-format.js";
 import type { Message, ReplyMessage, RequestMessage } from "./messages.js";

@@ -1,6 +1,6 @@
 // The plan: where the copies of each shard should be. It is the state of the placement group, and the names of its
 // fields are a released format.
-import type { LeaderLease } from "../../../library/replica/members/leader-settings.js";
+import type { LeaderLease } from "../../../library/for-products/replicas.js";
 import type { Catalog } from "../../machine/catalog.js";
 import type { NodeId } from "./reports.js";
 

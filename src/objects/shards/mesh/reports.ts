@@ -1,6 +1,5 @@
 // What each node tells the others about itself and its copies. The names of the fields are a released format.
-import type { MemberStatus } from "../../../library/replica/members/member-status.js";
-import type { Identity } from "../../../library/replica/ports.js";
+import type { Identity, MemberStatus } from "../../../library/for-products/replicas.js";
 import type { Backlog } from "../../machine/pending-work.js";
 
 /** A node's id in the placement group. It is never used again, and belongs to one disk. */

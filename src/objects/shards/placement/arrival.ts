@@ -1,7 +1,6 @@
 // When a node stops being new (H12). As in G9, it may be there in place of one that is lost. An orchestrator that
 // replaces one machine after the other must not take a second copy away before the first is rebuilt.
-import { executing } from "../../../library/api/version.js";
-import type { MemberStatus } from "../../../library/replica/members/member-status.js";
+import { executing, type MemberStatus } from "../../../library/for-products/replicas.js";
 import { formerVoters, leaderAmong, type NodeId } from "../mesh/reports.js";
 import type { FormedView, ShardView } from "../mesh/view.js";
 

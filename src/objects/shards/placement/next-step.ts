@@ -1,7 +1,7 @@
 // What the placement group's leader does next, from the present state alone. Repairs come first, and each node receives
 // one at a time. Drains follow, and then, only while all is well, balancing: one move at a time in the whole cluster.
 import { isDeepStrictEqual } from "node:util";
-import type { MemberStatus } from "../../../library/replica/members/member-status.js";
+import type { MemberStatus } from "../../../library/for-products/replicas.js";
 import {
   type Catalog,
   catalogAfter,

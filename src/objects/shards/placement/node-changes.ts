@@ -1,9 +1,7 @@
 // How nodes come and go: the rules that the shards add to those for any member, and a drain.
-import { executing } from "../../../library/api/version.js";
-import { waitUntil } from "../../../library/api/waiting.js";
-import { isBusy, Unavailable } from "../../../library/replica/calls/errors.js";
-import type { OwnerRules } from "../../../library/replica/members/goals.js";
-import { MemberError, MemberRemoved } from "../../../library/replica/members/member-error.js";
+
+import { isBusy, MemberError, MemberRemoved, Unavailable } from "../../../library/for-products/errors.js";
+import { executing, type OwnerRules, waitUntil } from "../../../library/for-products/replicas.js";
 import { wasRemoved } from "../../../paxos/cluster/roster.js";
 import { isFormed } from "../mesh/plan.js";
 import type { NodeId } from "../mesh/reports.js";

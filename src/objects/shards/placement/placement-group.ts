@@ -1,18 +1,20 @@
 // The placement group: a Paxos group of which every node is a member, and whose state is the plan. Its roster is the
 // list of nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
 import { assert } from "../../../base/assert.js";
-import { type EmbeddedReplica, embed } from "../../../library/api/embed.js";
+import { MachineMismatch } from "../../../library/for-products/errors.js";
+import { jsonMachine, type StateMachine } from "../../../library/for-products/machines.js";
 import {
   type CheckedReplica,
+  CORRECT_SHARDS,
   checkReplica,
+  type EmbeddedReplica,
+  embed,
   type OwnOptions,
+  type Replica,
   type ReplicaOptions,
   startReplica,
-} from "../../../library/create-replica.js";
-import { jsonMachine } from "../../../library/machine/json-machine.js";
-import { MachineMismatch, type StateMachine } from "../../../library/machine/machine.js";
-import type { Replica } from "../../../library/replica/replica.js";
-import { CORRECT_SHARDS, tokenWithShards } from "../../../library/wal/shard-option.js";
+  tokenWithShards,
+} from "../../../library/for-products/replicas.js";
 import { type Entries, isRetired, withoutType } from "../../machine/catalog.js";
 import { typeInUse } from "../../machine/run/purging.js";
 import { checkVersions } from "../../machine/shapes.js";

@@ -1,9 +1,8 @@
 // Notes how long nodes have been away and, while this node leads the placement group, takes the steps of
 // `next-step.ts`.
-import { failsUnlessBusy } from "../../../library/api/busy.js";
-import { executing } from "../../../library/api/version.js";
-import { Absences } from "../../../library/replica/members/absences.js";
-import { MemberError } from "../../../library/replica/members/member-error.js";
+
+import { MemberError } from "../../../library/for-products/errors.js";
+import { Absences, executing, failsUnlessBusy } from "../../../library/for-products/replicas.js";
 import type { Entries } from "../../machine/catalog.js";
 import { missingMigrations } from "../../node/catalog-keeper.js";
 import type { Plan } from "../mesh/plan.js";

@@ -3,12 +3,14 @@
 import { type CancelSignal, checkSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { PREVIOUS_VERSION, SINCE } from "../../../base/protocol-versions.js";
-import { waitUntil } from "../../../library/api/waiting.js";
-import type { WatchOptions } from "../../../library/api/watch.js";
-import { differingPaths } from "../../../library/machine/differing-paths.js";
-import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
-import { Closed, Unavailable } from "../../../library/replica/calls/errors.js";
-import { Waiters } from "../../../library/replica/calls/waiters.js";
+import { Closed, Unavailable } from "../../../library/for-products/errors.js";
+import { differingPaths } from "../../../library/for-products/machines.js";
+import {
+  type ReadOptions,
+  Waiters,
+  type WatchOptions,
+  waitUntil,
+} from "../../../library/for-products/replicas.js";
 import { isInForce } from "../../machine/catalog.js";
 import { decodeValue, type EncodedValue, encodeValue, memoryFor } from "../../machine/formats/value.js";
 import { shardOf } from "../../machine/ids.js";

@@ -4,7 +4,7 @@
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { Renewal } from "../../../base/renewal.js";
-import { NoSpace, Unavailable } from "../../../library/replica/calls/errors.js";
+import { NoSpace, Unavailable } from "../../../library/for-products/errors.js";
 import { decodeRefusal, type EncodedValue, memoryFor } from "../../machine/formats/value.js";
 import { describeId } from "../../machine/ids.js";
 import type { Call } from "../../machine/operations.js";

@@ -1,8 +1,8 @@
 // Lets a host in its own thread call objects and reach other shards, through the router in the program's thread. A node
 // has one router, because that numbers its calls.
 import { untilCanceled } from "../../../base/cancel.js";
-import type { ReadOptions } from "../../../library/replica/calls/call-options.js";
-import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
+import { OutcomeUnknown } from "../../../library/for-products/errors.js";
+import type { ReadOptions } from "../../../library/for-products/replicas.js";
 import { decodeValue, type EncodedValue, encodeValue } from "../../machine/formats/value.js";
 import type { Cluster } from "../../node/backend.js";
 import type { ThreadPort } from "./thread-port.js";

@@ -1,7 +1,7 @@
 // The program of the hub's thread. Rule: fresh readings go ahead of every event, view and answer.
 import { workerData } from "node:worker_threads";
-import { announceLeftoversTo } from "../../../library/node/backup/leftovers.js";
-import type { Logger } from "../../../library/replica/status.js";
+import { announceLeftoversTo } from "../../../library/for-products/files.js";
+import type { Logger } from "../../../library/for-products/replicas.js";
 import { checkNode, startHub, timingOf } from "../assembly.js";
 import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../backups/backup-files.js";
 import { closeAll } from "../host/host.js";

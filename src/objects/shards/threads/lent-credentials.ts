@@ -1,6 +1,5 @@
 // A function cannot go to a thread. So the options `credentials` stay with the program, and the hub asks it for keys.
-import type { ReplicaOptions } from "../../../library/create-replica.js";
-import type { CredentialsProvider } from "../../../library/node/s3/credentials-option.js";
+import type { CredentialsProvider, ReplicaOptions } from "../../../library/for-products/replicas.js";
 
 export type StoreOption = "backups" | "restore";
 type Options = Pick<ReplicaOptions<never>, StoreOption>;

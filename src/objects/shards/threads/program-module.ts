@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { createRequire } from "node:module";
 import { fileURLToPath } from "node:url";
-import { shown } from "../../../library/node/option-values.js";
+import { shown } from "../../../library/for-products/files.js";
 import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { ObjectOptions } from "../../object-machine.js";

@@ -4,10 +4,14 @@ import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import { type MessagePort, parentPort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
-import type { OwnOptions, Readings } from "../../../library/create-replica.js";
-import { NODE_PLATFORM } from "../../../library/node/platform.js";
-import type { StoreCredentials } from "../../../library/node/s3/credentials-option.js";
-import type { Logger, ReplicaEvents } from "../../../library/replica/status.js";
+import {
+  type Logger,
+  NODE_PLATFORM,
+  type OwnOptions,
+  type Readings,
+  type ReplicaEvents,
+  type StoreCredentials,
+} from "../../../library/for-products/replicas.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
 import type { Control } from "../../node/object-node.js";
 import type { Assembly } from "../assembly.js";

@@ -2,12 +2,9 @@
 import { MessageChannel, workerData } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
 import { messageOf } from "../../../base/thrown.js";
-import { fillRegistry } from "../../../library/api/fill-registry.js";
-import { waitUntil } from "../../../library/api/waiting.js";
-import { firstReadings } from "../../../library/create-replica.js";
-import { deleteLeftoversOf } from "../../../library/node/backup/leftovers.js";
-import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
-import { Listeners } from "../../../library/replica/status.js";
+import { Closed, OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
+import { deleteLeftoversOf } from "../../../library/for-products/files.js";
+import { fillRegistry, firstReadings, Listeners, waitUntil } from "../../../library/for-products/replicas.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
 import type { Control, ObjectNode } from "../../node/object-node.js";

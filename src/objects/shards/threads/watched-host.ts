@@ -1,7 +1,7 @@
 // A host in another thread, as the hub sees it. One that hangs is not restarted, because the same program would
 // hang it again.
 import { messageOf } from "../../../base/thrown.js";
-import { timesOf } from "../../../library/node/replica-options.js";
+import { timesOf } from "../../../library/for-products/replicas.js";
 import { describeId } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { HostPort, HubPort } from "../mesh/messages.js";

@@ -1,8 +1,8 @@
 // etcd's alarms for this member. Those that follow a fault of the member or the quota end with their cause; only
 // those that a client has raised need to be disarmed.
 
-import type { ScheduledBackups } from "../../../library/node/backup/scheduled-backups.js";
-import type { ReplicaStatus } from "../../../library/replica/status.js";
+import type { ReplicaStatus } from "../../../library/for-products/replicas.js";
+import type { ScheduledBackups } from "../../../library/for-products/storage.js";
 import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
 import { type KvReplica, limitsOf } from "./kv-replica.js";

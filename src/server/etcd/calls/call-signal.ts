@@ -1,7 +1,7 @@
 // Tells the replica that a call has ended before it was answered. It does what the replica needs of an AbortSignal at a
 // tenth of the cost, which matters because every call creates one.
 import type { CancelSignal } from "../../../base/cancel.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
 
 export class CallSignal implements CancelSignal {
   #isAborted = false;

@@ -5,12 +5,13 @@ import {
   Closed,
   CommandRefused,
   CommandTooLarge,
+  MemberError,
+  type MemberErrorCode,
   NoSpace,
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "../../../library/replica/calls/errors.js";
-import { MemberError, type MemberErrorCode } from "../../../library/replica/members/member-error.js";
+} from "../../../library/for-products/errors.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { ListInterrupted } from "../../kv/reads/range-list.js";
 import type { KvRefusal } from "../../kv/state/commands.js";

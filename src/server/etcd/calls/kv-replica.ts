@@ -1,6 +1,6 @@
 // The replica of a member, as etcd's API knows it.
 import { assert } from "../../../base/assert.js";
-import type { Replica } from "../../../library/replica/replica.js";
+import type { Replica } from "../../../library/for-products/replicas.js";
 import { KvMachine } from "../../kv/machine.js";
 import type { ClusterLimits } from "../../kv/state/cluster-limits.js";
 import type { KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";

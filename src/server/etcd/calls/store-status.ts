@@ -1,6 +1,6 @@
 // Status of this member's store. Asked locally, because status and metrics must not wait for a quorum.
 import type { Distribution } from "../../../base/histogram.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
 import type { KvAnswer } from "../../kv/state/commands.js";
 import { type KvReplica, limitsOf } from "./kv-replica.js";
 

@@ -1,6 +1,6 @@
 // Metrics of a member's disk and network, with etcd's names.
 import type { Distribution } from "../../../base/histogram.js";
-import type { ReplicaMeasurements } from "../../../library/replica/status.js";
+import type { ReplicaMeasurements } from "../../../library/for-products/replicas.js";
 import type { ScrapedMetrics } from "./scraped-metrics.js";
 
 export function addDiskMetrics(

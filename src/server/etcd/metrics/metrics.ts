@@ -1,8 +1,12 @@
 // /metrics in Prometheus' format: etcd's names where they apply, so that its dashboards work, then the process, gRPC
 // calls, and `synod_*` for everything else. All values are read on a scrape, so that calls cost nothing.
 import { Counter, Registry } from "prom-client";
-import { ARCHIVE_AGE, counterMetric, STATUS_GAUGES } from "../../../library/replica/metrics.js";
-import type { ReplicaMeasurements } from "../../../library/replica/status.js";
+import {
+  ARCHIVE_AGE,
+  counterMetric,
+  type ReplicaMeasurements,
+  STATUS_GAUGES,
+} from "../../../library/for-products/replicas.js";
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
 import { alarmTexts, type BackupStatus } from "../calls/alarms.js";

@@ -4,13 +4,13 @@
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import type { Timers } from "../../../base/clock.js";
 import { every, within } from "../../../base/wait.js";
-import { hearReports, REPORT_MS, reportToLeader } from "../../../library/replica/calls/leader-reports.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { hearReports, REPORT_MS, reportToLeader } from "../../../library/for-products/replicas.js";
 import type { AlarmType } from "../../../transport/proto/gen/rpc.js";
 import { activeAlarms } from "../calls/alarms.js";
 import type { KvReplica } from "../calls/kv-replica.js";
+import { ServerTopic } from "../calls/topics.js";
 
-const ALARMS = { topic: Topic.alarms, keptMs: 5_000, decode };
+const ALARMS = { topic: ServerTopic.alarms, keptMs: 5_000, decode };
 
 export interface MemberAlarm {
   readonly id: number;

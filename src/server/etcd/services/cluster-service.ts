@@ -1,10 +1,8 @@
 // The Cluster service: lists and changes the members, with etcd's ids. Its headers have no revision.
 import { type CancelSignal, untilCanceled } from "../../../base/cancel.js";
 import { hostPortText } from "../../../base/host-port.js";
-import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
-import { MemberError } from "../../../library/replica/members/member-error.js";
-import type { MemberStatus } from "../../../library/replica/members/member-status.js";
-import { nameHolder } from "../../../library/replica/members/names.js";
+import { MemberError, OutcomeUnknown } from "../../../library/for-products/errors.js";
+import { type MemberStatus, nameHolder } from "../../../library/for-products/replicas.js";
 import {
   type Member,
   MemberAddRequest,

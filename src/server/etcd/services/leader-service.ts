@@ -1,5 +1,5 @@
 // Shows and changes the leader's lease and the members' priorities. etcd has no such service.
-import { MemberError } from "../../../library/replica/members/member-error.js";
+import { MemberError } from "../../../library/for-products/errors.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
   LeaderGetRequest,

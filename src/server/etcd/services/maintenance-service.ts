@@ -3,8 +3,8 @@
 import { createHash } from "node:crypto";
 import { untilCanceled } from "../../../base/cancel.js";
 import { isNoSpace } from "../../../base/no-space.js";
-import { foundingSeriesOf } from "../../../library/node/backup/names.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
+import { foundingSeriesOf } from "../../../library/for-products/storage.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import {
   AlarmType,

@@ -1,7 +1,7 @@
 // Takes the steps of `synod migrate`, and tells how far they have got. etcd has no such service.
 
 import { concatBytes } from "../../../base/bytes.js";
-import { MAX_COMMAND_BYTES } from "../../../library/replica/calls/command-limit.js";
+import { MAX_COMMAND_BYTES } from "../../../library/for-products/errors.js";
 import {
   MigrationPiece,
   MigrationProgress,

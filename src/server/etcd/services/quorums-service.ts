@@ -1,6 +1,6 @@
 // Changes how many members are needed to accept writes and to elect a leader. etcd has only majorities.
 
-import { MemberError } from "../../../library/replica/members/member-error.js";
+import { MemberError } from "../../../library/for-products/errors.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { QuorumsChangeRequest, QuorumsChangeResponse } from "../../../transport/proto/gen/quorums.js";
 import type { KvReplica } from "../calls/kv-replica.js";

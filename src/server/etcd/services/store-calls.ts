@@ -2,7 +2,7 @@
 
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
-import { Closed, OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
+import { Closed, OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
 import type {
   PutRequest,
   RangeRequest,

@@ -2,7 +2,7 @@
 // its call. But writes go on meanwhile, and it must not miss those that have come to this member after it.
 import type { CancelSignal } from "../../../base/cancel.js";
 import { inTime } from "../../../base/wait.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
 import { needsOf } from "../../kv/requests/authorize.js";
 import { type Bounds, overlap } from "../../kv/state/bounds.js";
 import type { KvCommand } from "../../kv/state/commands.js";

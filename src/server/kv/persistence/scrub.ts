@@ -1,7 +1,7 @@
 // Checks the store while it is in use: the head, the chunks of the index checkpoint and of the journals, and every
 // record that the index knows. Damage to data that nobody reads could otherwise go unnoticed for years. Rule: every
 // step is short, however large the store is.
-import type { ScrubStep } from "../../../library/machine/machine.js";
+import type { ScrubStep } from "../../../library/for-products/machines.js";
 import { chunkName, headName, type RecordStore, recordName, StoreCorrupt } from "../records/record-store.js";
 import type { MvccStore } from "../state/mvcc-store.js";
 import type { Head } from "./head.js";

@@ -3,7 +3,8 @@
 // (D4).
 
 import { crc32 } from "../../../base/crc32.js";
-import { type DurableState, StateCorrupt } from "../../../library/machine/machine.js";
+import { StateCorrupt } from "../../../library/for-products/errors.js";
+import type { DurableState } from "../../../library/for-products/machines.js";
 
 /** Length of the checksum at the front of a sealed record, head or chunk. */
 export const SEAL_BYTES = 4;

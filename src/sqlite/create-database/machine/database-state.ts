@@ -3,7 +3,7 @@
 // connection rolls it back first.
 import { assert } from "../../../base/assert.js";
 import { Random, type RandomHex } from "../../../base/random.js";
-import { StateCorrupt } from "../../../library/machine/machine.js";
+import { StateCorrupt } from "../../../library/for-products/errors.js";
 import type { Column, Outcome, Result } from "../../shared/queries/results.js";
 import { errorOfDriver, foreignKeyFailed, refused, SqlError } from "../../shared/queries/sql-error.js";
 import { ReplacedParent } from "../../shared/state/replaced-parents.js";

@@ -2,7 +2,7 @@
 // docs/internals/format.md describes the bytes.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
-import { MachineMismatch } from "../../../library/machine/machine.js";
+import { MachineMismatch } from "../../../library/for-products/errors.js";
 import type { StoredValue } from "../../shared/native/connection.js";
 
 const KINDS = ["rows", "schema", "setting", "savepoint", "rollbackTo", "read"] as const;

@@ -1,6 +1,7 @@
 // The state machine of `createDatabase`. Its commands are encoded entries, and it has no queries: sessions use its
 // state directly.
-import { MachineMismatch, type Stamp, type StateMachine } from "../../../library/machine/machine.js";
+import { MachineMismatch } from "../../../library/for-products/errors.js";
+import type { Stamp, StateMachine } from "../../../library/for-products/machines.js";
 import { dropHeldTable } from "../../shared/files/held-table.js";
 import { checkQuotes } from "../../shared/migrations/double-quotes.js";
 import type { Sqlite } from "../../shared/native/connection.js";

@@ -1,10 +1,9 @@
 // Who may use the replica's one connection now. Anybody else ends the trial of an open transaction, which then has to
 // run its statements again. Rule: after such a rerun the others wait twice as long as it took, so beside steady reads
 // a transaction's time grows with its length, and not with the square of that.
-import { waitUntil } from "../../../library/api/waiting.js";
-import { isBusy } from "../../../library/replica/calls/errors.js";
-import type { Replica } from "../../../library/replica/replica.js";
-import { WitnessMachine } from "../../../library/replica/state/witness-machine.js";
+
+import { isBusy } from "../../../library/for-products/errors.js";
+import { type Replica, WitnessMachine, waitUntil } from "../../../library/for-products/replicas.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Step } from "../machine/entry.js";
 import type { DatabaseMachine } from "../machine/machine.js";

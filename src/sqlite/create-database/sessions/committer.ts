@@ -1,5 +1,5 @@
 // Gets tried transactions into the log: proposes their entry, and says if it was skipped.
-import { OutcomeUnknown } from "../../../library/replica/calls/errors.js";
+import { OutcomeUnknown } from "../../../library/for-products/errors.js";
 import { busy } from "../../shared/queries/sql-error.js";
 import { NO_MAJORITY, WriteGate } from "../../shared/writers/write-gate.js";
 import type { TrialEffect } from "../machine/database-state.js";

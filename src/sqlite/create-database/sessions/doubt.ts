@@ -1,11 +1,13 @@
 // A replica that has skipped an entry which differed from its trial may be the damaged one, and lack an acknowledged
 // write. Rule: it answers nothing from its rows until a majority has the same digest, or the rows are replaced.
 
-import { pause } from "../../../library/api/waiting.js";
-import { OutcomeUnknown, Unavailable } from "../../../library/replica/calls/errors.js";
-import type { StateCheck } from "../../../library/replica/engine/running.js";
-import type { Replica } from "../../../library/replica/replica.js";
-import { WitnessMachine } from "../../../library/replica/state/witness-machine.js";
+import { OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
+import {
+  pause,
+  type Replica,
+  type StateCheck,
+  WitnessMachine,
+} from "../../../library/for-products/replicas.js";
 import { NO_MAJORITY } from "../../shared/writers/write-gate.js";
 import type { DatabaseMachine } from "../machine/machine.js";
 

@@ -2,9 +2,9 @@
 // the same rows with each version that can be asked. Otherwise new syntax would stop the replicas that lack it, and a
 // new query plan could give them other rows.
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
-import { isBusy } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { isBusy } from "../../../library/for-products/errors.js";
 import { refused } from "../../shared/queries/sql-error.js";
+import { SqlTopic } from "../../shared/writers/topics.js";
 import { decodeEntry } from "../machine/entry.js";
 import type { Access } from "./access.js";
 
@@ -19,7 +19,7 @@ export function answerTrials(access: Access): void {
       state.commits === entry.base ? state.tryEntry(entry) : null,
     );
     return encodeUtf8(JSON.stringify(verdict));
-  }, Topic.trial);
+  }, SqlTopic.trial);
 }
 
 /** The members that have another SQLite than this replica, or have not said yet which one. */
@@ -74,7 +74,7 @@ async function tryOnSameVersion(
 
 async function verdictOf({ replica }: Access, member: number, entry: Uint8Array): Promise<Verdict> {
   try {
-    return JSON.parse(decodeUtf8(await replica.askMember(member, Topic.trial, entry))!) as Verdict;
+    return JSON.parse(decodeUtf8(await replica.askMember(member, SqlTopic.trial, entry))!) as Verdict;
   } catch (error) {
     if (!isBusy(error)) throw error;
     return null;

@@ -2,9 +2,9 @@
 // Rule: such an entry is proposed only if all replicas that answer have the room.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { allKnow } from "../../../base/protocol-versions.js";
-import { isBusy } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { isBusy } from "../../../library/for-products/errors.js";
 import { SqlError } from "../../shared/queries/sql-error.js";
+import { SqlTopic } from "../../shared/writers/topics.js";
 import type { DatabaseMachine } from "../machine/machine.js";
 import type { DatabaseReplica } from "./access.js";
 
@@ -14,7 +14,7 @@ export function answerAboutRoom(replica: DatabaseReplica): void {
     const writer = ByteWriter.forShort();
     writer.varint(Math.min(room, Number.MAX_SAFE_INTEGER));
     return writer.take();
-  }, Topic.room);
+  }, SqlTopic.room);
 }
 
 /** Rejects with `SQLITE_FULL` if a replica has fewer `bytes`. */
@@ -43,7 +43,7 @@ export async function checkRoom(replica: DatabaseReplica, bytes: number): Promis
 
 async function roomOf(replica: DatabaseReplica, member: number): Promise<number> {
   try {
-    return new ByteReader(await replica.askMember(member, Topic.room, new Uint8Array(0))).varint();
+    return new ByteReader(await replica.askMember(member, SqlTopic.room, new Uint8Array(0))).varint();
   } catch (error) {
     if (!isBusy(error)) throw error;
     return Number.POSITIVE_INFINITY;

@@ -1,5 +1,5 @@
 // The object that a program gets for either form of the database: a replica without commands, and the ways to its SQL.
-import type { EmbeddedReplica } from "../../../library/api/embed.js";
+import type { EmbeddedReplica } from "../../../library/for-products/replicas.js";
 import type { Backend } from "../hrana/backend.js";
 import { fetchOf, prismaFetchOf } from "../hrana/fetch.js";
 import { HranaService } from "../hrana/service.js";

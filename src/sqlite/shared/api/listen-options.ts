@@ -1,7 +1,7 @@
 // The options of `listen`, and their checks. Types here name nothing of Node.js, whose types a program may lack.
 import type { HostPort } from "../../../base/host-port.js";
 import { checkKnown } from "../../../base/known-options.js";
-import { parseAddress, shown } from "../../../library/node/option-values.js";
+import { parseAddress, shown } from "../../../library/for-products/files.js";
 
 export interface ListenOptions {
   /** `host:port`, such as `127.0.0.1:8080`. With port 0, the system chooses one. */

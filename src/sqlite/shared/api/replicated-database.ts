@@ -1,6 +1,5 @@
 // What `createDatabase` returns. Types here name nothing of Node.js, whose types a program may lack.
-import type { EmbeddedReplica } from "../../../library/api/embed.js";
-import type { ReplicaEvents } from "../../../library/replica/status.js";
+import type { EmbeddedReplica, ReplicaEvents } from "../../../library/for-products/replicas.js";
 import type { DatabaseFetch } from "../hrana/fetch-type.js";
 import type { DatabaseListener, ListenOptions } from "./listen-options.js";
 

@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { renameFile, syncDirectory, syncDirectoryNow } from "../../../library/node/directory/file-names.js";
+import { renameFile, syncDirectory, syncDirectoryNow } from "../../../library/for-products/files.js";
 
 const NUMBERED = /^state-(\d+)\.db$/;
 const INCOMING = "incoming.db";

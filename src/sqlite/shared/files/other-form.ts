@@ -2,7 +2,7 @@
 // data moves between them only through a backup.
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { DataDirectoryError } from "../../../library/wal/data-directory-error.js";
+import { DataDirectoryError } from "../../../library/for-products/errors.js";
 
 function hasState(folder: string): boolean {
   const isFolder = statSync(folder, { throwIfNoEntry: false })?.isDirectory() === true;

@@ -1,6 +1,6 @@
 // A migration as the program has it, as it runs, and as it is recognized.
 import { crc32 } from "node:zlib";
-import type { MigrationLabel } from "../../../library/machine/manifest.js";
+import type { MigrationLabel } from "../../../library/for-products/machines.js";
 import { replaceStatements, type Statement, statementsIn } from "../text/statements.js";
 import { contentOf, type Token } from "../text/tokens.js";
 

@@ -2,7 +2,7 @@
 // its row in Prisma's table.
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { shown } from "../../../library/node/option-values.js";
+import { shown } from "../../../library/for-products/files.js";
 import type { StoredValue } from "../native/connection.js";
 import type { Result } from "../queries/results.js";
 import { SqlError } from "../queries/sql-error.js";

@@ -1,7 +1,7 @@
 // The tables in which the migrators of Drizzle and Prisma note what they have run: an import reads them, and an extract
 // writes them.
 import { createHash, randomUUID } from "node:crypto";
-import type { MigrationLabel } from "../../../library/machine/manifest.js";
+import type { MigrationLabel } from "../../../library/for-products/machines.js";
 import type { Connection } from "../native/connection.js";
 import type { Migration, WrittenMigration } from "./migration.js";
 

@@ -1,6 +1,6 @@
 // What `node:sqlite` and better-sqlite3 have in common, and how each reports an error.
 import { messageOf } from "../../../base/thrown.js";
-import { StateCorrupt } from "../../../library/machine/machine.js";
+import { StateCorrupt } from "../../../library/for-products/errors.js";
 
 /** A class whose instances are connections: `DatabaseSync` of `node:sqlite`, or what better-sqlite3 exports. */
 export type SqliteDriver = new (

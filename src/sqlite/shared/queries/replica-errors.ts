@@ -8,7 +8,7 @@ import {
   OutcomeUnknown,
   Overloaded,
   Unavailable,
-} from "../../../library/replica/calls/errors.js";
+} from "../../../library/for-products/errors.js";
 import { busy, SqlError, tooBig } from "./sql-error.js";
 
 /** Throws an error again that is not expected. */

@@ -1,7 +1,7 @@
 // What every import does with its copy of an SQLite file: checks that replicas can use it, and gives it their layout.
 // An error says what is wrong with "it".
 import { messageOf } from "../../../base/thrown.js";
-import { renameFile } from "../../../library/node/directory/file-names.js";
+import { renameFile } from "../../../library/for-products/files.js";
 import { Connection, PAGE_BYTES, quoted, type Sqlite } from "../native/connection.js";
 import { localErrorOf } from "../native/driver.js";
 import { LAST_ROWID } from "./row-digest.js";

@@ -3,13 +3,8 @@
 import type { CancelSignal } from "../../../base/cancel.js";
 import { isNoSpace, noSpace } from "../../../base/no-space.js";
 import { messageOf } from "../../../base/thrown.js";
-import {
-  type DurableState,
-  MachineMismatch,
-  StateClosed,
-  StateCorrupt,
-  type StatePlace,
-} from "../../../library/machine/machine.js";
+import { MachineMismatch, StateClosed, StateCorrupt } from "../../../library/for-products/errors.js";
+import type { DurableState, StatePlace } from "../../../library/for-products/machines.js";
 import { DatabaseFiles } from "../files/database-files.js";
 import type { MachineName } from "../files/held-table.js";
 import { refuseLoggedPages } from "../files/other-form.js";

@@ -3,7 +3,7 @@
 // replica.
 import { noSpace } from "../../../base/no-space.js";
 import { messageOf } from "../../../base/thrown.js";
-import { MachineMismatch, StateCorrupt } from "../../../library/machine/machine.js";
+import { MachineMismatch, StateCorrupt } from "../../../library/for-products/errors.js";
 import { createHeldTable, HELD_TABLES, type MachineName, machineOf } from "../files/held-table.js";
 import { Connection, PAGE_BYTES, type Sqlite } from "../native/connection.js";
 import { localErrorOf, type SqliteDriver, unusable } from "../native/driver.js";

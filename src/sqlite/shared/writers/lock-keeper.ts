@@ -2,10 +2,10 @@
 // progress. An entry that was tried without it is skipped if another has come between, so the lock may expire, and two
 // leaders may each grant it.
 import { ByteReader, ByteWriter, concatBytes } from "../../../base/bytes.js";
-import { Unavailable } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { Unavailable } from "../../../library/for-products/errors.js";
 import { Reservation } from "./reservation.js";
 import type { SomeReplica } from "./some-replica.js";
+import { SqlTopic } from "./topics.js";
 
 /** `keepWanted` is `keep` from a holder that already knows that others wait. */
 export const Wish = { acquire: 0, keep: 1, keepWanted: 2, release: 3 } as const;
@@ -61,7 +61,7 @@ export class LockKeeper {
     this.#replica = replica;
     this.#reservation = new Reservation(replica, () => this.#review());
     replica.waiters.observe(() => this.#followTerm());
-    replica.answerQuestions(async (question) => this.#answer(question), Topic.writeLock);
+    replica.answerQuestions(async (question) => this.#answer(question), SqlTopic.writeLock);
   }
 
   #followTerm(): void {

@@ -3,9 +3,9 @@
 // needed only for progress.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { inTime } from "../../../base/wait.js";
-import { isBusy } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { isBusy } from "../../../library/for-products/errors.js";
 import type { SomeReplica } from "./some-replica.js";
+import { SqlTopic } from "./topics.js";
 
 /** Time is counted in ticks, so that it stands still while this replica applies the migration itself. */
 const TICK_MS = 250;
@@ -20,7 +20,7 @@ export async function announceReservation(replica: SomeReplica, ms: number): Pro
   writer.varint(Math.ceil(ms));
   const question = writer.take();
   const tell = (member: number): Promise<unknown> =>
-    replica.askMember(member, Topic.reservation, question).catch((error: unknown) => {
+    replica.askMember(member, SqlTopic.reservation, question).catch((error: unknown) => {
       if (!isBusy(error)) throw error;
     });
   await inTime(replica.clock, ANSWER_MS, Promise.all([id, ...connected].map(tell)));
@@ -43,7 +43,7 @@ export class Reservation {
       const ms = reader.varint();
       if (ms > 0 || from === this.owner) this.#keepFor(from, ms);
       return new Uint8Array(0);
-    }, Topic.reservation);
+    }, SqlTopic.reservation);
   }
 
   #keepFor(owner: number, ms: number): void {

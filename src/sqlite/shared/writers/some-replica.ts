@@ -1,5 +1,5 @@
 // A replica of either form of the database, for the code that both share.
-import type { Replica } from "../../../library/replica/replica.js";
+import type { Replica } from "../../../library/for-products/replicas.js";
 
 type Whole = Replica<never, boolean, never, never>;
 

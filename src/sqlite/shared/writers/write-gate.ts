@@ -1,6 +1,6 @@
 // When a replica may write: it has the write lock, has caught up, and no other has written during its exclusive work.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { waitUntil } from "../../../library/api/waiting.js";
+import { waitUntil } from "../../../library/for-products/replicas.js";
 import { busy, type SqlError } from "../queries/sql-error.js";
 import type { SomeReplica } from "./some-replica.js";
 import { type HandedOver, WriteLock } from "./write-lock.js";

@@ -2,12 +2,12 @@
 
 import { allKnow } from "../../../base/protocol-versions.js";
 import { inTime } from "../../../base/wait.js";
-import { waitUntil } from "../../../library/api/waiting.js";
-import { isBusy } from "../../../library/replica/calls/errors.js";
-import { Topic } from "../../../library/replica/calls/questions.js";
+import { isBusy } from "../../../library/for-products/errors.js";
+import { waitUntil } from "../../../library/for-products/replicas.js";
 import { Answer, encodeLockRequest, Wish } from "./lock-keeper.js";
 import { announceReservation } from "./reservation.js";
 import type { SomeReplica } from "./some-replica.js";
+import { SqlTopic } from "./topics.js";
 
 /** A replica that dies with the lock holds up the others for little more than this. */
 const LEASE_MS = 1000;
@@ -159,7 +159,7 @@ export class WriteLock {
       handover,
     });
     try {
-      return await replica.askLeader(question, { topic: Topic.writeLock });
+      return await replica.askLeader(question, { topic: SqlTopic.writeLock });
     } catch (error) {
       if (!isBusy(error)) throw error;
       return null;

@@ -1,0 +1,17 @@
+// Helpers for a product's own files and options. They load none of the engine, so worker threads can use them.
+
+export { announceLeftoversTo, deleteLeftoversOf, deletingAfter } from "../node/backup/leftovers.js";
+export {
+  chunksOf,
+  type Fill,
+  withPart,
+  withTemporaryFile,
+  writeChecked,
+} from "../node/backup/local-files.js";
+export { SQLITE_MAGIC } from "../node/database-file.js";
+export { fileErrorIn, ofDataDirectory } from "../node/directory/file-errors.js";
+export { removeFile, renameFile, syncDirectory, syncDirectoryNow } from "../node/directory/file-names.js";
+export { makeDirectory } from "../node/directory/make-directory.js";
+export { NodeClock } from "../node/node-clock.js";
+export { parseAddress, shown } from "../node/option-values.js";
+export { randomHex } from "../node/random-hex.js";
