@@ -78,15 +78,6 @@ describe("a migration that rebuilds a table", () => {
     assert.deepEqual(authors(machine), [2]);
   });
 
-  test("waits while a member may run 0.3.0", async () => {
-    const machine = await upgraded(rebuild(), SINCE.plainSqlite - 1);
-    assert.throws(() => raise(machine), /first run Synod 0.4.0 or later on all replicas/);
-    machine.durable.useProtocol!(SINCE.plainSqlite);
-    raise(machine);
-    assert.deepEqual(authors(machine), [1, 2]);
-    await machine.durable.close();
-  });
-
   test("is undone with the commands before it if the replica ends before the next commit", async () => {
     for (const commits of [false, true]) {
       const folder = scratchFolder();

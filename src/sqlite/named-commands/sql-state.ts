@@ -108,7 +108,7 @@ export class SqlState implements SqlRunner {
     this.file.own(() => this.#learnSchema());
   }
 
-  /** Whether no replica runs Synod 0.3.0. */
+  /** False while a log of Synod 0.3.0 is replayed. */
   get #isUpgraded(): boolean {
     return this.#rules >= SINCE.plainSqlite;
   }
@@ -282,15 +282,6 @@ export class SqlState implements SqlRunner {
     migrations: readonly string[],
     keeps = true,
   ): void {
-    if (
-      !keeps &&
-      !this.#isUpgraded &&
-      this.file.keys.areUsed &&
-      migrations.some((sql) => keysIn(sql).dropsTable)
-    )
-      throw new Error(
-        "dropping a table would delete the rows that refer to it: first run Synod 0.4.0 or later on all replicas",
-      );
     this.#beginAlone(context);
     let isKept = false;
     try {
