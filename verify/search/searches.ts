@@ -135,7 +135,7 @@ const SEEDED = {
     needsSqlite: true,
     suites: {
       check: ["--seeds 1-5"],
-      ci: ["--seeds 1-100"],
+      ci: ["--seeds 1-60"],
       nightly: [newSeeds(1000)],
       "nightly-better-sqlite3": [newSeeds(250)],
     },

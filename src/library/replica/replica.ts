@@ -484,6 +484,12 @@ export class Replica<C, R, Q, A> {
     return this.#running?.upgrade.isOpen === true;
   }
 
+  /** Names the absent members for which commands wait (V8); null if there are none. */
+  get upgradeObstacle(): string | null {
+    const reason = this.#running?.upgrade.reason ?? null;
+    return reason && worded(reason, this.options.wording);
+  }
+
   /** Whether it takes part without a vote. Cheaper than `members`. */
   get isLearner(): boolean {
     return this.#running?.voters.includes(this.options.id) === false;

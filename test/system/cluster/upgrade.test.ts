@@ -284,6 +284,11 @@ test("a cluster of 0.4.0 is not rolled, but started whole, and then waits until 
   await logs(1, /takes no commands until its upgrade is complete, and waits for member replica-3 /);
   assert.match(await synod("get", "shape"), /round/);
   assert.equal(versionOf(cluster, 0), old.version);
+  for (const route of ["health", "readyz"]) {
+    const answer = await fetch(`http://${cluster.endpoint(0)}/${route}`);
+    assert.equal(answer.status, 503);
+    assert.match(await answer.text(), /takes no commands until its upgrade is complete/);
+  }
   await synod("member", "remove", "replica-3");
   await synod("put", "shape", "square");
   assert.match(await synod("get", "color"), /blue/);

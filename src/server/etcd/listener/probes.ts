@@ -65,7 +65,7 @@ export class Probes {
       return unhealthy("ALARM CORRUPT");
     if (!isSerializable && leader === 0) return unhealthy("RAFT NO LEADER");
     if (!isSerializable && waitsToVote) return unhealthy(WAITS_TO_VOTE);
-    const { unreadyReason } = this.#replica;
+    const unreadyReason = this.#unreadyReason;
     if (!isSerializable && unreadyReason !== null) return unhealthy(unreadyReason);
     // Not the member's own alarm CORRUPT: the read fails with an error that says more.
     const fault = await this.#read(isSerializable);
@@ -80,7 +80,12 @@ export class Probes {
 
   #lacksVote(): string | null {
     if (this.#replica.isLearner) return "not supported for learner";
-    return this.#replica.status().waitsToVote ? WAITS_TO_VOTE : this.#replica.unreadyReason;
+    return this.#replica.status().waitsToVote ? WAITS_TO_VOTE : this.#unreadyReason;
+  }
+
+  /** A rollout must stop at the first member that takes no writes, while the others still do. */
+  get #unreadyReason(): string | null {
+    return this.#replica.unreadyReason ?? this.#replica.upgradeObstacle;
   }
 
   #corruption(): string | null {
