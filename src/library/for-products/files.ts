@@ -1,4 +1,4 @@
-// Helpers for a product's own files and options. They load none of the engine, so worker threads can use them.
+// Helpers for a product's own files, ports and options. They load no replica, so worker threads can use them.
 
 export { announceLeftoversTo, deleteLeftoversOf, deletingAfter } from "../node/backup/leftovers.js";
 export {
@@ -12,6 +12,7 @@ export { SQLITE_MAGIC } from "../node/database-file.js";
 export { fileErrorIn, ofDataDirectory } from "../node/directory/file-errors.js";
 export { removeFile, renameFile, syncDirectory, syncDirectoryNow } from "../node/directory/file-names.js";
 export { makeDirectory } from "../node/directory/make-directory.js";
+export { listenAt } from "../node/network/listen.js";
 export { NodeClock } from "../node/node-clock.js";
 export { parseAddress, shown } from "../node/option-values.js";
 export { randomHex } from "../node/random-hex.js";

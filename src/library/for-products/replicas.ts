@@ -19,7 +19,6 @@ export {
   startReplica,
 } from "../create-replica.js";
 export { diskTimes } from "../node/directory/disk-times.js";
-export { listenAt } from "../node/network/listen.js";
 export { ListenError } from "../node/network/listen-error.js";
 export { NODE_PLATFORM, type Platform } from "../node/platform.js";
 export { REPLICA_OPTIONS, timesOf } from "../node/replica-options.js";

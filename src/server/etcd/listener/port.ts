@@ -5,7 +5,7 @@ import { type AddressInfo, createServer, type Server, type Socket } from "node:n
 import { assert } from "../../../base/assert.js";
 import type { ListenPlace } from "../../../base/host-port.js";
 import { hostPortText } from "../../../base/host-port.js";
-import { listenAt } from "../../../library/for-products/replicas.js";
+import { listenAt } from "../../../library/for-products/files.js";
 import type { TlsListener } from "../../../transport/tls/tls-listener.js";
 import type { Limits } from "../calls/limits.js";
 import { type ClientTls, listenerFor, turnAway } from "./client-tls.js";
