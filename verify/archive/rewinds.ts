@@ -21,7 +21,7 @@ import type { Dice } from "../server/world/dice.js";
 import type { Machine } from "./past.js";
 import { digestOfMachine } from "./past.js";
 import type { Files } from "./store.js";
-import { bytesOf, chunksWith, destinationOf, type SimStore } from "./store.js";
+import { bytesOf, chunksWith, destinationOf, type SimStore, type StoredFile } from "./store.js";
 
 /** What the checks need of a product. */
 export interface Subject {
@@ -166,7 +166,10 @@ export class Rewinds {
     assert.ok(result.message.includes(`(slot ${lost.after})`), `namesNearest: ${result.message}`);
     this.#store.reached.add("a rewind is refused because of a lost piece");
     const others = [...all].filter(([name]) => !name.includes(seriesOf(end)!));
-    if (others.length === 0) return;
+    const digestOf = ({ writer }: StoredFile): number | undefined => writer.at(end.slot)?.digest;
+    // A copy may have archived the same history, which is then as good.
+    if (others.length === 0 || others.some(([, other]) => digestOf(other) === digestOf(all.get(end.name)!)))
+      return;
     const beside = await this.#attempt(new Map([...files, ...others]), moment);
     assert.ok(
       beside instanceof OutOfReach,

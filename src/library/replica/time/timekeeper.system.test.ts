@@ -80,6 +80,8 @@ test("a time that all clocks have moved ahead stays until it is reset, and a res
   await writeFile(backup, (await first!.snapshot()).pieces);
 
   await second!.resetTime();
+  // The third goes by its old readings of the others until it has executed the reset.
+  await replicas[2]!.queries.notes();
   for (const replica of replicas) assert.equal(yearsAhead(await replica.commands.note(3)), 0);
 
   const restored = await clusterWith(t, [0, 0, 0], backup);
