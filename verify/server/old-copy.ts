@@ -23,6 +23,7 @@ export async function restoreOldCopy(site: Site, heal: () => Promise<boolean>): 
     await log.sleep(ROUND_MS);
   }
   if (restored.process?.identity?.replica !== replica) return;
+  const lastStart = restored.process.identity.incarnation;
 
   swapDisks(restored, spare);
   for (let round = 0; round < ROUNDS; round += 1) {
@@ -31,6 +32,7 @@ export async function restoreOldCopy(site: Site, heal: () => Promise<boolean>): 
     for (const machine of dice.chance(0.3) ? [restored] : site.machines) machine.start();
     for (let passed = 0; passed < ROUND_MS; passed += LOOK_MS) {
       await log.sleep(LOOK_MS);
+      if (hasLostProof(restored, lastStart)) return;
       for (const { name, member } of others) {
         if (member?.replica.isOpen && member.replica.status().connected.includes(replica))
           log.violate(`oldCopyStaysOut: ${name} is connected to an old copy of ${restored.name}`);
@@ -39,6 +41,13 @@ export async function restoreOldCopy(site: Site, heal: () => Promise<boolean>): 
   }
   swapDisks(restored, spare);
   if (await heal()) log.reach("an old copy of a disk stays out, and the right disk comes back");
+}
+
+/** G2 refuses only on proof. There is none if the copy has died before it noted its own start with that number. */
+function hasLostProof({ process }: Machine, lastStart: number): boolean {
+  const { incarnation = 0, earlierRuns = [] } = process?.identity ?? {};
+  const noted = earlierRuns.map((run) => run.incarnation);
+  return incarnation > lastStart && noted.length > 0 && !noted.includes(lastStart);
 }
 
 function swapDisks(machine: Machine, spare: Machine): void {
