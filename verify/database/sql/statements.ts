@@ -10,9 +10,9 @@ export interface Drawn extends Exclude<Query, string> {
   readonly literal: string;
 }
 
-/** The total includes the writes of FTS5 to its own tables, and versions of SQLite differ in when they make those. */
-export const COUNTERS = `SELECT last_insert_rowid(), changes(),
-  total_changes() * NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'words_data')`;
+/** The counts include the writes of FTS5 to its own tables, and versions of SQLite differ in when they make those. */
+const LACKS_FTS = "NOT EXISTS (SELECT 1 FROM sqlite_schema WHERE name = 'words_data')";
+export const COUNTERS = `SELECT last_insert_rowid(), changes() * ${LACKS_FTS}, total_changes() * ${LACKS_FTS}`;
 /** On a local file they would lock others out, or lose the rollback. Here they must have no effect. */
 export const INERT_PRAGMAS = [
   "PRAGMA locking_mode = EXCLUSIVE",
