@@ -76,9 +76,7 @@ export async function rewind<Command, Result, Query, Answer>(
     checkMachine(machine);
     release = await claimMachine(machine, 0);
     if (machine.digest === undefined && machine.digestInSteps === undefined)
-      warn(
-        "this state machine has no digest, so nothing checks that the rewound state is one that the cluster had",
-      );
+      warn("this state machine has no digest, so the rewound state cannot be checked against the cluster's");
     if (machine.control === undefined && source.dataDir !== undefined && moment.kind === "time")
       throw new OutOfReach("the log of this state machine has no times: use untilSlot");
     return machine;

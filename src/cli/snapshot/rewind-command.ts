@@ -1,4 +1,4 @@
-// `snapshot rewind`: writes a backup of an earlier moment, for the products whose log needs no program.
+// `snapshot rewind`: writes a backup of an earlier moment, if the log can be replayed without the user's code.
 
 import { Command } from "commander";
 import { assert } from "../../base/assert.js";

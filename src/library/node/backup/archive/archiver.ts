@@ -100,7 +100,7 @@ export class Archiver {
     return [this.#overdueText(), this.#failure?.text].filter((text) => text !== undefined);
   }
 
-  /** Adds the archive to a report, so that the turn stays with a member that archives, and leaves one that cannot. */
+  /** Adds the archive's progress to a report, so that a member keeps the turn until its archiving fails. */
   addTo(report: BackupReport): BackupReport {
     const { clock, log } = this.#ports;
     if (log.end === undefined) return report;
