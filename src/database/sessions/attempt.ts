@@ -34,15 +34,22 @@ export interface Turn {
 
 export class Attempt {
   readonly #context: Context;
+  /** This names the draft, and also the next state if the draft is committed. */
   readonly id: StateId;
+  /** This was the applied state when the attempt began. It stays pinned until `end`. */
   readonly #pinned: Snapshot;
+  /** These commits were in flight on top of `#pinned` when the attempt began. */
   readonly #ahead: readonly Link[];
-  /** The state after those links. */
+  /** The draft starts from this state, which is `#pinned` followed by `#ahead`. */
   readonly base: Snapshot;
   readonly thread: Thread;
+  /** It turns true with the first run, which is the only one that sends `#ahead` to the worker. */
   #hasRun = false;
+  /** The worker has settled the draft by itself. Otherwise `end` has to tell it the outcome. */
   #isSettled = false;
+  /** The changes were committed alone, and have been applied. A commit through the chain leaves this false. */
   #isApplied = false;
+  /** It turns true once, when the pin and the thread are released. No task may be sent after that. */
   #hasEnded = false;
 
   /** `home` is the worker that has the stream's temporary objects, if any. Call `end` in any case. */

@@ -28,13 +28,18 @@ export class Context implements GateAccess {
   readonly threads: ThreadPool;
   readonly inPlace: InPlace;
   readonly observations = new Observations();
-  /** The streams that are about to get their first temporary objects. */
+  /** These streams are about to get their first temporary objects, and already count towards the limit on those. */
   readonly futureTenants = new Set<number>();
+  /** The database's status shows these messages. Whoever raises one deletes it when it no longer applies. */
   readonly alarms = new Set<string>();
-  /** Stands for the work that the program has given to `exclusively`, while that runs. */
+  /** Each run of the program's work in `exclusively` has a new symbol here. Between runs, it is null. */
   exclusiveWork: symbol | null = null;
-  /** Counts the calls that have failed with `SQLITE_BUSY`, as all do without a majority. */
+  /**
+   * This counts the calls that have failed with `SQLITE_BUSY`, as calls do without a majority. A live query that fails
+   * tries again if the count has grown meanwhile.
+   */
   busyCalls = 0;
+  /** This is the number of the newest stream. No number is used twice. */
   #streams = 0;
 
   constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {

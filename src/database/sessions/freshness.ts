@@ -14,6 +14,7 @@ export class Freshness {
   readonly #maxAgeMs: number;
   /** The state has all that was committed before this time, unless it has been replaced since `#version`. */
   #asOf = Number.NEGATIVE_INFINITY;
+  /** The state had this version when this replica last caught up. */
   #version = 0;
 
   /** With an age of 0, it is never fresh. */
@@ -31,7 +32,7 @@ export class Freshness {
     );
   }
 
-  /** As that of the replica. Not for a witness. */
+  /** Lets the replica catch up, and notes how fresh that makes its state. Do not call this on a witness. */
   catchUp(): Promise<void> {
     if (this.#maxAgeMs === 0) return this.#replica.catchUp();
     const begunAt = this.#replica.clock.now();

@@ -17,10 +17,17 @@ const LOCKING_BEGIN = /^BEGIN (?:IMMEDIATE|EXCLUSIVE)$/;
 /** It takes one call at a time. */
 export class LastingConnection {
   readonly session: Session;
-  /** Of the open transaction, outermost first. Null stands for BEGIN. */
+  /**
+   * These are the open transaction's savepoints, outermost first, with null for its BEGIN. Outside a transaction, the
+   * list has no meaning.
+   */
   #levels: (string | null)[] = [];
-  /** After a failed COMMIT, Knex sends nothing, and TypeORM a ROLLBACK. */
+  /**
+   * The connection has given up a transaction, so the next control statement succeeds if it is a ROLLBACK. After a
+   * failed COMMIT, TypeORM sends one, and Knex does not.
+   */
   #expectsRollback = false;
+  /** It is true while a statement runs, unless that controls a transaction or a savepoint. */
   #isInterruptible = false;
 
   constructor(session: Session) {

@@ -63,10 +63,14 @@ async function* results<T>(
 /** The commits that a live query waits for. */
 class Interest {
   readonly #context: Context;
+  /** The caller has asked to watch these tables or views. Null stands for all. */
   readonly #named: readonly string[] | null;
-  /** Null if any commit counts. Entries name only ordinary tables reliably: a view changes with others. */
+  /**
+   * Only commits that may have changed these tables count, or all commits if this is null. It is null unless all of
+   * `#named` are known to be ordinary tables, because entries name only those reliably.
+   */
   #tables: readonly string[] | null = null;
-  /** The version of the schema from which `#tables` follows; 0 at first. */
+  /** `#tables` was worked out for this version of the schema. It is 0 until that has first been done. */
   #schema = 0;
 
   constructor(context: Context, named: readonly string[] | null) {

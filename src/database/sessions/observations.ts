@@ -15,7 +15,7 @@ const BOUNDS = doublingBounds(0.0001, 20);
 export class Observations {
   readonly statementSeconds = new Histogram(BOUNDS);
   readonly lockWaitSeconds = new Histogram(BOUNDS);
-  /** By code. */
+  /** This counts the errors by their code. */
   readonly errors = new Map<string, number>();
   statements = 0;
   slowLog: SlowLog | null = null;

@@ -25,8 +25,9 @@ const DECISIVE_PRAGMAS = [
 
 export class OwnStream implements StreamSession {
   protected readonly session: Session;
-  /** The pragmas that this pipeline has set, and no statement has used. */
+  /** The current pipeline has set these decisive pragmas, and no statement has used them yet. */
   #unusedPragmas: string[] = [];
+  /** The pipeline's last statement, pragmas aside, was one to create a temporary object outside a transaction. */
   #hasUnusedTemporary = false;
   onBegin: () => void = () => {};
 

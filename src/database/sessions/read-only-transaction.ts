@@ -8,7 +8,7 @@ import { CONTROL_TOKENS, type StatementKind } from "./statement-kind.js";
 export class ReadOnlyTransaction {
   readonly kind = "readOnly";
   readonly snapshot: Snapshot;
-  /** Outermost first. */
+  /** The names are kept in lower case, outermost first. */
   readonly #savepoints: string[] = [];
 
   constructor(snapshot: Snapshot) {

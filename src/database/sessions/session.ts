@@ -52,7 +52,7 @@ export class TemporaryObjectsLost extends SqlError {
 interface Writing {
   readonly kind: "writing";
   readonly attempt: Attempt;
-  /** `BEGIN` travels to the worker with the first statement. */
+  /** It is true until the client's `BEGIN` is sent to the worker, which happens with the first statement. */
   owesBegin: boolean;
 }
 
@@ -63,17 +63,32 @@ export class Session {
   readonly #writers: Writers;
   readonly #origin: Origin;
   readonly #stream: number;
+  /** Only a lasting connection watches for rebuilds of tables. */
   readonly #rebuild: TableRebuild | null;
+  /**
+   * It is null in autocommit mode, except while a task runs in a turn of its own. A transaction that is lost behind the
+   * client's back stays here as `failed` until the client ends it.
+   */
   #transaction: Transaction | null = null;
+  /**
+   * It is set exactly while this session has the writers' turn. The turn outlasts a transaction between the steps of a
+   * table's rebuild, and while a migrator has foreign keys off.
+   */
   #endTurn: (() => void) | null = null;
-  /** The worker that has its temporary objects, or had them until they were lost. */
+  /** This worker has the session's temporary objects, or had them until they were lost. All its tasks run there. */
   #home: Thread | null = null;
+  /** The timer runs only between statements. It ends an idle writing transaction, or the turn of a paused rebuild. */
   #idleTimer: unknown;
-  /** The exclusive work during which its latest statement has begun. */
+  /** The latest statement began during this exclusive work. It is null if there was none. */
   #begunDuring: symbol | null = null;
+  /** They travel with each task and come back with its result, so the next task can use another connection. */
   values: StreamValues;
-  /** How many of its tasks have committed something. */
+  /** This counts the session's tasks that have committed something. */
   commits = 0;
+  /**
+   * While this is set, the running statement is interrupted and new ones fail. A lasting or shared connection clears it
+   * when the abandoned call has ended.
+   */
   isGone = false;
 
   constructor(context: Context, writers: Writers, origin: Origin, values: StreamValues) {

@@ -25,6 +25,7 @@ const NEW_CONNECTION = { ...NEW_STREAM, hasInserted: true, hasWritten: true };
 export class Sessions {
   readonly context: Context;
   readonly writers: Writers;
+  /** This is the connection of the running exclusive work, which nested calls share. It is null once that is closed. */
   #shared: SharedConnection | null = null;
 
   /** Once for a replica. The threads end when it stops. */

@@ -19,8 +19,12 @@ import type { Session } from "./session.js";
 class SharedStream extends OwnStream {
   /** Returns whether a transaction is open that this stream has not begun. */
   readonly #onRequest: (stream: SharedStream) => boolean;
+  /**
+   * The current pipeline began inside a transaction that this stream does not own. The first statement that finds no
+   * transaction open clears this.
+   */
   #isGuest = false;
-  /** Its client answers that with ROLLBACK, which is not meant for the other's transaction. */
+  /** Its last BEGIN came while it was a guest. The ROLLBACK that follows must not end the other's transaction. */
   #hasFailedToBegin = false;
 
   constructor(session: Session, onRequest: (stream: SharedStream) => boolean) {
@@ -59,12 +63,16 @@ export class SharedConnection {
   readonly #session: Session;
   readonly #clock: Clock;
   readonly #service: HranaService;
-  /** Settles when the last request has ended. */
+  /** It settles when all requests so far have ended. Each new request waits for it. */
   #last: Promise<unknown> = Promise.resolve();
-  /** That of the running request. */
+  /** This stream is running a request, or was the last to run one. */
   #stream: SharedStream | null = null;
-  /** The stream that has begun the open transaction. */
+  /**
+   * This stream began the open transaction. It is null if the same request also closed the stream, and has no meaning
+   * outside a transaction.
+   */
   #owner: SharedStream | null = null;
+  /** Once this is set, every request that has not begun is refused, even if it is already waiting. */
   #isClosed = false;
 
   constructor(session: Session, backend: Backend, limits: ServiceLimits) {

@@ -20,20 +20,29 @@ interface Copy {
 
 /** For one connection, on which several tables may be rebuilt at a time. */
 export class TableRebuild {
-  /** The latest new tables, until their first INSERT. */
+  /** These tables are new, latest first. Each stays until its first INSERT, or until newer ones push it out. */
   #created: string[] = [];
-  /** The tables that have been copied and not yet dropped, with the names of their copies. */
+  /**
+   * These tables have been copied and not yet dropped. `to` names the copy, and `isOvertaken` turns true once the
+   * original may have changed since.
+   */
   readonly #originals = new Map<string, { readonly to: string; isOvertaken: boolean }>();
-  /** The copies of those that have been dropped, while steps follow each other. */
+  /**
+   * These are the copies whose originals have been dropped. They are forgotten at the first write that is not a step.
+   */
   readonly #spares = new Set<string>();
-  /** What the latest statement copies or drops. */
+  /** The watched statement makes this copy. It is null if it makes none, or only copies the rows back. */
   #copy: Copy | null = null;
+  /** The watched statement drops this table. The name is empty if it drops none. */
   #dropped = "";
-  /** What the last watched statement has left. */
+  /** The last watched statement left this state. If the next finds another, something else has written in between. */
   #state: StateId | null = null;
-  /** Whether the latest statement is a step of a rebuild. */
+  /** The latest statement is a step of a rebuild, so the session keeps its turn for a moment afterwards. */
   isStep = false;
-  /** Whether it needs `beforeStep` and `afterStep`. Sequelize sends other requests' writes on the same connection. */
+  /**
+   * The latest statement needs `beforeStep` and `afterStep`. Every step does, and so may a write between steps, because
+   * Sequelize sends other requests' writes on the same connection.
+   */
   isWatched = false;
 
   /** Call this before each statement. */

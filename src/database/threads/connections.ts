@@ -14,11 +14,13 @@ const LIFE_MS = 60_000;
 export class Connections {
   readonly #engine: Engine;
   readonly #isInPlace: boolean;
-  /** Tasks run one after the other, so one is enough. */
+  /** No stream is bound to this connection, and no task is using it. Tasks run one at a time, so one is enough. */
   #spare: Connection | null = null;
+  /** The newest connection was opened at this time, from which the age of the spare one is counted. */
   #openedAt = 0;
-  /** By stream. */
+  /** A stream keeps its connection here for as long as that has an open transaction or temporary objects. */
   readonly #bound = new Map<number, Connection>();
+  /** These connections have seen a commit of the present draft. They are closed if it is settled as not applied. */
   readonly #sawDraft = new Set<Connection>();
 
   constructor(engine: Engine, isInPlace: boolean) {

@@ -15,7 +15,12 @@ const TURN_MS = 5;
 export class InPlace {
   readonly #platform: ThreadPlatform;
   readonly #clock: Clock;
+  /** It is made when a read needs it, and discarded once it has thrown or grown large. */
   #runner: Runner | null = null;
+  /**
+   * The first read in a turn of the event loop sets this, and the next turn clears it. Reads that come after `until`
+   * wait for `ended`.
+   */
   #turn: { readonly until: number; readonly ended: Promise<void> } | null = null;
 
   constructor(platform: ThreadPlatform, clock: Clock) {

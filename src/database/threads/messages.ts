@@ -26,9 +26,9 @@ export interface Task {
   readonly queries: readonly Query[];
   readonly form: Form;
   readonly mode: Mode;
-  /** For the rows of all results. */
+  /** The rows of all results together may have this many bytes. */
   readonly mostBytes: number;
-  /** For each statement, unless its client `isUnlimited`. */
+  /** Each statement may run for this long, unless its client `isUnlimited`. */
   readonly timeoutMs: number;
 }
 
@@ -39,10 +39,10 @@ export type Failure = Pick<SqlError, "code" | "message" | "rawCode">;
 
 export interface TaskResult {
   results: Result[];
-  /** Of each statement that has run, with or without success. */
+  /** This has the duration of each statement that has run, with or without success. */
   timesMs: number[];
   description: Description | null;
-  /** Of the statement after the last result, or of the commit. */
+  /** This is the error that ended the task, usually that of the statement after the last result, or of the commit. */
   failure: Failure | null;
   /** It has failed only because it writes, and has had no effect. */
   needsLock: boolean;
@@ -64,10 +64,11 @@ export interface Run {
 
 export interface Ran {
   readonly kind: "ran";
-  /** Of the first tasks, and at least of one. The others have not begun. */
+  /** These are the results of the first tasks, and there is at least one. The other tasks have not begun. */
   readonly results: readonly TaskResult[];
-  /** Null unless the draft was sealed, and has any. */
+  /** It is null unless the draft has been sealed and has changes. */
   readonly changes: Changes | null;
+  /** The sealed draft may have changed these tables. It is null if any may have changed, or if nothing was sealed. */
   readonly tables: string[] | null;
   /** The worker is done with the draft, and needs no `settle`: its connections do not depend on the outcome. */
   readonly isSettled: boolean;

@@ -55,6 +55,7 @@ export class Runner {
   readonly #engine: Engine;
   readonly #connections: Connections;
   readonly #linked: LinkedBlocks;
+  /** There is at most one draft at a time. It lasts from the first run that names it until it is settled. */
   #draft: Draft | null = null;
 
   constructor(host: RunnerHost, signals: Signals | null) {

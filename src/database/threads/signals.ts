@@ -4,7 +4,7 @@ import type { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { Client } from "../../sqlite/shared/writers/writer-queue.js";
 import { Code, sqliteError } from "../engine/codes.js";
 
-/** In one request. */
+/** One request has at most this many tasks. */
 export const MOST_TASKS = 256;
 const TASK = 0;
 const STATEMENTS = 1;
@@ -18,6 +18,7 @@ export interface TaskClient extends Client {
 }
 
 export class Signals {
+  /** Only the worker writes the words `TASK` and `STATEMENTS`, and only the main thread writes those of the clients. */
   readonly words: Int32Array;
 
   constructor(words: Int32Array = new Int32Array(new SharedArrayBuffer(4 * (FIRST_CLIENT + MOST_TASKS)))) {

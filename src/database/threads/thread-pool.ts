@@ -19,12 +19,17 @@ interface WaitingRead {
 export class ThreadPool {
   readonly #context: ThreadContext;
   readonly #busyTimeoutMs: number;
+  /** There are at most `MOST_READERS`. One that has ended stays in the list until a reader is next needed. */
   #readers: Thread[] = [];
+  /** Only these workers keep connections for streams. There are at most `MOST_WRITERS`, and some may have ended. */
   #writers: Thread[] = [];
-  /** The limit on streams bounds it. */
+  /** These reads wait for a free reader, oldest first. The limit on streams bounds their number. */
   #waiting: WaitingRead[] = [];
+  /** The timer is set whenever reads wait. It rejects those that are late or abandoned, and tries the rest again. */
   #waitTimer: unknown;
+  /** This timer ends idle workers. Starting a worker sets it, and it repeats while either list has a spare one. */
   #idleTimer: unknown;
+  /** Once this is set, no worker is started. It resolves when those in both lists have ended. */
   #closed: Promise<unknown> | null = null;
 
   constructor(context: ThreadContext, busyTimeoutMs: number) {

@@ -42,17 +42,21 @@ export class Thread {
   readonly #context: ThreadContext;
   readonly #signals = new Signals();
   readonly #port: WorkerPort;
-  /** The worker has the first. */
+  /** These calls are unanswered, oldest first. Only the first has been sent to the worker. */
   readonly #calls: Call[] = [];
+  /** While there are calls, this timer tells the worker about their clients, and checks whether it is stuck. */
   #timer: unknown;
-  /** The statement that was running at the last look, and when it has to be over. */
+  /** This statement was the last to be seen running. The worker is ended if it still runs `GRACE_MS` after `dueAt`. */
   #watched = { statement: 0, dueAt: 0 };
+  /** It is set once, by `end`. From then on `#calls` stays empty, and new calls fail with this error. */
   #ended: { readonly error: SqlError; readonly done: Promise<void> } | null = null;
-  /** The streams whose temporary objects are here. */
+  /** These streams have their temporary objects here. The pool does not retire a worker that has any. */
   readonly tenants = new Set<number>();
-  /** How many have taken it from its pool. */
+  /** This counts those who have taken the worker from its pool and not yet released it. A reader has at most one. */
   users = 0;
+  /** The last run reported that the worker's memory has grown large, so the pool ends it once it is idle. */
   isBloated = false;
+  /** This is when the worker started, last replied, or was last taken as a reader, whichever is latest. */
   usedAt: number;
 
   constructor(context: ThreadContext) {

@@ -14,16 +14,21 @@ export type DatabaseReplica = Replica<Uint8Array, boolean, never, never>;
 const PROTECTION_PER_COST = 2;
 /** A rerun that is quicker costs less than a timer. */
 const LEAST_COST_MS = 0.5;
-/** For clocks that are too coarse to show it. */
+/** A statement counts as taking at least this long, because some clocks are too coarse to measure it. */
 const STEP_MS = 0.005;
 const LONGEST_TURN_MS = 2;
 
 export class Access {
   readonly replica: DatabaseReplica;
   readonly doubt: Doubt;
+  /**
+   * Until this time, others wait rather than end the present trial. A costly rerun sets it. It returns to 0 after a
+   * cheap one, and when the trial's owner leaves.
+   */
   #protectedUntil = 0;
+  /** This is when `yieldIfDue` last let the event loop run. */
   #yieldedAt = 0;
-  /** All who wait share it, so that they get the connection in one go. */
+  /** All who wait for the protection to end share this promise, so that they get the connection in one go. */
   #waiting: Promise<void> | null = null;
 
   constructor(replica: DatabaseReplica) {

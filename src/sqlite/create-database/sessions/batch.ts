@@ -9,7 +9,7 @@ import { type Call, runFirst, type Settings } from "./call.js";
 
 export interface Batch extends Settings {
   readonly calls: readonly Call[];
-  /** For the rows of all results. */
+  /** The rows of all results together may have this many bytes. */
   readonly mostBytes: number;
 }
 

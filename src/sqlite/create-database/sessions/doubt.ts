@@ -16,9 +16,11 @@ const LOOK_MS = 10;
 
 export class Doubt {
   readonly #replica: Replica<Uint8Array, boolean, never, never>;
-  /** Those of the machine when the last check began. */
+  /** The machine had counted this many differences when the last check began. Any other count needs a new check. */
   #differences = 0;
+  /** This tells whether a majority has confirmed the state in doubt. It is null until a check could begin. */
   #check: StateCheck | null = null;
+  /** Each new difference sets this to "open", and it stays so until the check gives another verdict. */
   #verdict: ReturnType<StateCheck> = "confirmed";
 
   constructor(replica: Replica<Uint8Array, boolean, never, never>) {

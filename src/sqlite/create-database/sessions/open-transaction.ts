@@ -14,11 +14,13 @@ import { Transaction } from "./transaction.js";
 export class OpenTransaction {
   readonly #sessions: Sessions;
   readonly #transaction: Transaction;
-  /** Null if it is read-only. */
+  /** This lets the next writer begin. It is null for a read-only transaction, which takes no turn. */
   readonly #endTurn: (() => void) | null;
-  /** Their names, outermost first. The log has their positions instead, so no name can be one of ours. */
+  /** These names are in order, outermost first. The log has their positions instead, so none can clash with ours. */
   readonly #savepoints: string[] = [];
+  /** It is set once, when the transaction ends for any reason. Every later step throws it. */
   #failure: SqlError | null = null;
+  /** The timer runs only between steps, and ends the transaction if its client stays silent for too long. */
   #timer: unknown;
 
   private constructor(sessions: Sessions, settings: Settings, endTurn: (() => void) | null) {

@@ -19,10 +19,13 @@ import type { Sessions } from "./sessions.js";
 
 export class Session {
   readonly #sessions: Sessions;
+  /** They are replaced and never changed in place, so a transaction keeps the settings with which it began. */
   #settings: Settings;
+  /** The client regards this transaction as open. One that has failed stays here until the client ends it. */
   #open: OpenTransaction | null = null;
-  /** Then releasing its first savepoint commits the transaction. */
+  /** If `SAVEPOINT` began the open transaction, releasing that first savepoint commits it. */
   #beganWithSavepoint = false;
+  /** It is set for good when the client stops waiting. No further statement is executed then. */
   isGone = false;
 
   constructor(sessions: Sessions, settings: Settings = { hasForeignKeys: true, rowid: 0n }) {

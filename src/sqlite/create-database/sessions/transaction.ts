@@ -10,9 +10,9 @@ import type { Runnable } from "../statements/statement.js";
 import type { Access } from "./access.js";
 import { type Call, runFirst, type Settings, sizeOf } from "./call.js";
 
-/** Of all statements with their values. The entry then fits into a command. */
+/** This limits the total size of the statements and their values, so that the entry fits into a command. */
 const MOST_BYTES = 64 << 20;
-/** What a statement takes besides. */
+/** Each statement counts as this much on top of its text and values. */
 const STEP_BYTES = 64;
 /** How long a transaction may spend on reruns because others have written. */
 const MOST_CHECKING_MS = 2000;
@@ -22,7 +22,7 @@ interface Seen {
   readonly statement: Runnable | null;
   readonly step: Step;
   readonly fingerprint: string;
-  /** As in its first run. */
+  /** A rerun has the same limit on its rows as the first run. */
   readonly mostBytes: number;
 }
 
@@ -30,16 +30,21 @@ interface Seen {
 export class Transaction {
   readonly #access: Access;
   readonly #settings: Settings;
+  /** Every step that has run is here, in order. All are run again if the state has changed. */
   readonly #all: Seen[] = [];
+  /** These steps of `#all` go into the entry. Only they are run again if the state is the same. */
   readonly #logged: Seen[] = [];
-  /** The `commits` of the state in which all results hold; null before the first statement. */
+  /** All results so far hold in the state with this number of `commits`. It is null before the first trial. */
   #base: number | null = null;
+  /** This counts towards `MOST_BYTES`. It never shrinks, since a rollback to a savepoint removes no steps. */
   #bytes = 0;
+  /** It turns true with the first statement that may need more space on disk. */
   #grows = false;
+  /** This is the total time spent on reruns because others have written. */
   #checkingMs = 0;
-  /** Whether there is anything to commit. */
+  /** It turns true with the first logged statement, not counting savepoints. Until then there is nothing to commit. */
   hasWritten = false;
-  /** How long the last rerun has taken. */
+  /** The last rerun took this long. */
   costMs = 0;
 
   constructor(access: Access, settings: Settings) {

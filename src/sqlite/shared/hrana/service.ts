@@ -6,9 +6,9 @@ import { cursorJson, type PipelineResponse, pipelineJson } from "./responses.js"
 import { Stream } from "./stream.js";
 
 export interface ServiceLimits {
-  /** Of the rows in one answer, roughly. */
+  /** The rows in one answer may have roughly this many bytes. */
   readonly maxAnswerBytes: number;
-  /** Streams that have a request running, an open transaction or stored SQL. */
+  /** This limits the streams that have a request running, an open transaction, temporary objects or stored SQL. */
   readonly maxStreams: number;
 }
 
@@ -38,11 +38,16 @@ export class HranaService {
   readonly #backend: Backend;
   readonly #limits: ServiceLimits;
   readonly #url: string | undefined;
-  /** By baton. Each answer has a new one, so the requests of a transaction cannot overtake or repeat each other. */
+  /**
+   * Streams that have more state than a baton can carry wait here between requests, under their batons. Each answer has
+   * a new baton, so the requests of a transaction cannot overtake or repeat each other.
+   */
   readonly #waiting = new Map<string, { readonly stream: Stream; readonly timer: unknown }>();
-  /** Idle batons that have begun a transaction, oldest first. A client that sends one again has missed the answer. */
+  /** These idle batons have begun a transaction, oldest first. A client that repeats one has missed the answer. */
   readonly #spent = new Set<string>();
+  /** This counts the streams that are running a request. With those in `#waiting`, they count towards `maxStreams`. */
   #running = 0;
+  /** Once this is set, new pipelines are refused, and `#waiting` stays empty. */
   #isClosed = false;
 
   /** `url` is where clients must continue a stream that only this replica has. */

@@ -5,9 +5,9 @@ import type { Query, StreamSession, WholeTransaction } from "./backend.js";
 import type { BatchStep, Condition, SqlSource, Stmt, StreamRequest } from "./requests.js";
 import { errorIn, type StreamResponse } from "./responses.js";
 
-/** Of all stored texts. */
+/** This limits the total size of the texts that one stream has stored. */
 const MOST_STORED_BYTES = 32 << 20;
-/** What a stored text takes besides. */
+/** Each stored text counts as this much on top of its length. */
 const ENTRY_BYTES = 1024;
 const WITH_STATEMENTS = ["execute", "batch", "sequence"];
 
@@ -18,11 +18,13 @@ interface Whole {
 
 export class Stream {
   readonly #session: StreamSession;
+  /** The client has stored these SQL texts, under ids of its own choice. */
   readonly #stored = new Map<number, string>();
+  /** This is the length of all stored texts, plus `ENTRY_BYTES` for each. It never exceeds `MOST_STORED_BYTES`. */
   #storedBytes = 0;
-  /** How many bytes of rows the answer to the current pipeline may still get. */
+  /** The answer to the current pipeline has room for this many more bytes of rows. */
   #leftBytes = 0;
-  /** The last request with statements, if the current pipeline closes the stream. */
+  /** If the current pipeline closes the stream, this is its last request with statements. */
   #lastRequest: StreamRequest | undefined;
   isClosed = false;
 

@@ -40,21 +40,24 @@ export function encodeLockRequest({ from, wish, number, leaseMs, handover }: Loc
 
 interface Asker extends LockRequest {
   readonly askedAt: number;
-  /** Null once it has been answered. */
+  /** This sends the answer. It is null afterwards, so no request is answered twice. */
   tell: ((answer: Uint8Array) => void) | null;
 }
 
 export class LockKeeper {
   readonly #replica: SomeReplica;
-  /** The term that all of this belongs to; 0 while this replica does not lead. */
+  /** The holder and the waiters belong to this term, and are dropped with it. It is 0 unless this replica leads. */
   #ballot = 0;
+  /** No waiter is granted the lock before this time, but the holder from an earlier term may claim it. */
   #graceUntil = 0;
+  /** This is the current request of the replica that has the lock, or null if the lock is free. */
   #holder: Asker | null = null;
-  /** The last release, if it carried a handover. It is cleared when the lock gets a new holder. */
+  /** This is the last release, if it carried a handover. It is cleared when the lock gets a new holder. */
   #release: Asker | null = null;
-  /** By replica, in the order of their first requests. */
+  /** Each waiting replica has one unanswered request here. A newer one replaces it, and keeps its place in line. */
   readonly #waiting = new Map<number, Asker>();
   readonly #reservation: Reservation;
+  /** It fires when the holder's answer is due or its lease expires. Without a holder, it ends the grace period. */
   #timer: unknown;
 
   constructor(replica: SomeReplica) {

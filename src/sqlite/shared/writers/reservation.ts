@@ -26,12 +26,13 @@ export async function announceReservation(replica: SomeReplica, ms: number): Pro
   await inTime(replica.clock, ANSWER_MS, Promise.all([id, ...connected].map(tell)));
 }
 
-/** What one member has been asked last. */
+/** Each member remembers only the latest reservation that was announced to it. */
 export class Reservation {
   readonly #replica: SomeReplica;
   readonly #onChange: () => void;
+  /** While there is an owner, this timer counts its time down, one tick at a time. */
   #timer: unknown;
-  /** Nobody else is granted the lock; 0 if anybody is. */
+  /** No waiter but this replica is granted the lock. It is 0 while there is no reservation. */
   owner = 0;
 
   constructor(replica: SomeReplica, onChange: () => void) {

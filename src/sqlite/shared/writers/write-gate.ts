@@ -1,5 +1,6 @@
 // When a replica may write: it has the write lock, has caught up, and no other has written during its exclusive work.
 import { AsyncLocalStorage } from "node:async_hooks";
+import { assert } from "../../../base/assert.js";
 import { waitUntil } from "../../../library/for-products/replicas.js";
 import { busy, type SqlError } from "../queries/sql-error.js";
 import type { SomeReplica } from "./some-replica.js";
@@ -17,11 +18,11 @@ export interface GateAccess {
   readonly replica: SomeReplica;
   /** Null unless this replica is known to be a witness. */
   readonly refusalOfWitness: Error | null;
-  /** Of the state that this replica has applied. */
+  /** This names the state that this replica has applied. */
   readonly position: Position;
   /** Resolves when this replica has every transaction that was committed before the call. */
   catchUp(): Promise<void>;
-  /** For a database whose transactions run on top of those in flight. */
+  /** Only a database whose transactions run on top of those in flight has a chain. */
   readonly chain?: GateChain;
 }
 
@@ -32,14 +33,14 @@ interface GateChain extends HandedOver {
   confirm(): Promise<unknown>;
 }
 
-/** Of one exclusive work. */
+/** Exclusive work is run at most this many times. */
 const MOST_RUNS = 3;
 
 /** Work during which no other replica may write. */
 interface Exclusion {
-  /** The position that the state has unless another replica has written. */
+  /** The state has this position unless another replica has written. Each commit of this replica moves it on. */
   expected: Position;
-  /** Whether one of its writes may have taken effect. */
+  /** It turns true once a write of this replica may have taken effect. From then on, the work is not run again. */
   mayHaveWritten: boolean;
 }
 
@@ -47,16 +48,17 @@ export class WriteGate {
   readonly #access: GateAccess;
   readonly #timeoutMs: number;
   readonly lock: WriteLock;
-  /** The grant of the lock after which this replica has caught up. */
+  /** This replica last caught up, or joined the chain, after this grant. It never exceeds `lock.grants`. */
   #caughtUpGrant = 0;
-  /** Counts the calls of `mark`. */
+  /** This counts the calls of `mark`, so it is also the latest mark. */
   #marks = 0;
-  /** The state here has everything that was committed before this mark. */
+  /** The state here has everything that was committed before this mark. It only grows, and never exceeds `#marks`. */
   #freshMark = 0;
+  /** There is at most one exclusion at a time. It is set during a turn, and cleared when that run of the work ends. */
   #exclusion: Exclusion | null = null;
-  /** Tells a call from within the exclusive work, which would otherwise wait for its own end. */
+  /** This recognizes a call from within the exclusive work, which would otherwise wait for its own end. */
   readonly #within = new AsyncLocalStorage<Exclusion>();
-  /** Settles when the last exclusive work has ended. */
+  /** It settles when all exclusive work requested so far has ended. New work waits for it, unless it is nested. */
   #lastExclusive: Promise<unknown> = Promise.resolve();
 
   constructor(access: GateAccess, timeoutMs: number) {
@@ -147,6 +149,7 @@ export class WriteGate {
           await this.#begin(exclusion, turn);
           // Some migrators return their error.
           const result = await this.#within.run(exclusion, work);
+          assert(this.#exclusion === exclusion, "an exclusion lasts until its work has ended");
           if (!this.#wasInVain(exclusion)) return result;
           if (runs === MOST_RUNS) throw overtaken();
         } catch (error) {
@@ -168,6 +171,7 @@ export class WriteGate {
     const endTurn = await turn();
     try {
       await this.#access.chain?.confirm();
+      assert(this.#exclusion === null, "an exclusion ends before the next one begins");
       exclusion.expected = this.#access.position;
       this.#exclusion = exclusion;
       await this.lock.reserve();

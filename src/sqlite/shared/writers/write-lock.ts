@@ -18,7 +18,7 @@ const SHARE_MS = 40;
 /** The same if the lock takes the commits in flight along, which makes a change of holder much cheaper. */
 const CHAINED_SHARE_MS = 15;
 const RETRY_MS = 20;
-/** Of the time that writers wait, so that they outlast a replica that dies with a reservation. */
+/** A reservation lasts this share of the busy timeout, so that writers outlast a replica that dies with one. */
 const RESERVED_SHARE = 0.8;
 const RENEWAL_MS = 250;
 
@@ -34,21 +34,28 @@ export interface HandedOver {
 export class WriteLock {
   readonly #chain: HandedOver | undefined;
   readonly #replica: SomeReplica;
-  /** How many need it, now or as soon as they get it. */
+  /** This counts the callers of `need` that are not done yet, whether or not the lock is held. */
   #users = 0;
+  /** A user has finished since the leader's last answer. If none has, the next answer releases an idle lock. */
   #wasUsed = false;
+  /** The leader's last answer said that another replica waits for the lock, or is likely to ask for it soon. */
   #isWanted = false;
+  /** It is true while the loop of `#keepAsking` runs. There is never more than one. */
   #isAsking = false;
+  /** This replica's share of time counts from this moment, when the latest grant arrived. */
   #grantedAt = 0;
+  /** A release calls this to end the wait in `#untilRenewalIsDue`. At other times it has no effect. */
   #onRelease = (): void => {};
+  /** This numbers the requests, so that the leader can ignore a release that a later request has overtaken. */
   #requests = 0;
+  /** Each request asks for a lease of this length. It is never less than `LEASE_MS`. */
   #leaseMs = LEASE_MS;
   readonly #reservedMs: number;
-  /** Null without a reservation. */
+  /** The reservation was last announced at this time. It is null before that, and once this replica has ended it. */
   #reservedAt: number | null = null;
-  /** As far as this replica knows. */
+  /** This replica believes that it has the lock. The leader may have let it expire, so safety never depends on this. */
   isHeld = false;
-  /** Counts the times that it was granted. Others may have written in between. */
+  /** This counts how often the lock has been granted. Other replicas may have written between two grants. */
   grants = 0;
 
   constructor(replica: SomeReplica, busyTimeoutMs: number, chain?: HandedOver) {

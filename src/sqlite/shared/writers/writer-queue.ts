@@ -1,5 +1,6 @@
 // The writers of one replica, in the order of their arrival. Batches that wait together are written as a group; a
 // transaction that spans calls has a turn of its own. Rule: one group or turn is served at a time.
+import { assert } from "../../../base/assert.js";
 import { clientHasGone } from "../queries/sql-error.js";
 import type { SomeReplica } from "./some-replica.js";
 import type { WriteGate } from "./write-gate.js";
@@ -24,15 +25,16 @@ export interface Waiter {
 
 export interface WaitingBatch<Batch, Outcomes> extends Waiter {
   readonly batch: Batch;
-  /** Set once its group's entry has been refused, so that it is retried by itself. */
+  /** It is set for good once its group's entry has been refused, so that the batch is retried by itself. */
   isAlone: boolean;
   resolve(outcomes: Outcomes): void;
 }
 
 interface WaitingTurn extends Waiter {
   readonly batch: null;
-  /** The moment of its arrival. */
+  /** The gate gave this mark on arrival. The turn begins only when this replica has caught up to it. */
   readonly mark: number;
+  /** With a chain, the replica starts to catch up on arrival. This promise never rejects. */
   readonly catchingUp: Promise<unknown> | undefined;
   /** Gets the function that ends the turn. */
   resolve(end: () => void): void;
@@ -41,9 +43,14 @@ interface WaitingTurn extends Waiter {
 export abstract class WriterQueue<Batch extends object, Outcomes> {
   readonly #replica: SomeReplica;
   readonly #gate: WriteGate;
+  /**
+   * These writers wait to be served. Each leaves when it is served or rejected, and a batch that has to run again
+   * returns to the front.
+   */
   protected queue: (WaitingBatch<Batch, Outcomes> | WaitingTurn)[] = [];
+  /** It is true while the one loop of `#run` serves the writers, which it does whenever the queue has any. */
   #isRunning = false;
-  /** For the earliest deadline, or an earlier one. */
+  /** The timer fires no later than the earliest finite deadline in the queue. It may be for a writer that has left. */
   #timer: { readonly handle: unknown; readonly at: number } | null = null;
 
   constructor(replica: SomeReplica, gate: WriteGate) {
@@ -126,6 +133,7 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
   async #run(): Promise<void> {
     const { clock } = this.#replica;
     const { lock } = this.#gate;
+    assert(!this.#isRunning, "one loop serves the writers, so one group or turn is served at a time");
     this.#isRunning = true;
     const done = lock.need();
     do {
@@ -135,6 +143,7 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
       lock.offer();
       await this.#serveNext();
     } while (this.#replica.isOpen || this.queue.length > 0);
+    assert(this.queue.length === 0, "no writer is left waiting when the loop ends");
     this.#isRunning = false;
     clock.cancel(this.#timer?.handle);
     this.#timer = null;
