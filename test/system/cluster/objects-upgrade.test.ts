@@ -32,12 +32,14 @@ async function clusterOf(t: TestContext, version: keyof typeof RELEASES, ids: nu
   const entry = new URL("../dist/src/objects/index.js", pathToFileURL(earlierRelease(version)));
   const earlier = (await import(entry.href)) as typeof present;
   const folder = scratchFolder();
-  const port = await freePorts(ids);
+  const port = await freePorts([...ids, ids.length + 1]);
   const members = Object.fromEntries(ids.map((id) => [id, `127.0.0.1:${port + id}`]));
   const faults: string[] = [];
+  const newAddress = `127.0.0.1:${port + ids.length + 1}`;
   const start = (id: number, release: typeof present) => {
+    const place = ids.includes(id) ? { id, members } : { join: [members[1]!], address: newAddress };
     const objects = { tickets: ticketsOf(release) };
-    const node = release.createNode({ id, members, dataDir: join(folder, `${id}`), objects, shards });
+    const node = release.createNode({ ...place, dataDir: join(folder, `${id}`), objects, shards });
     t.after(() => node.close());
     return node.on("fault", ({ text }) => faults.push(text));
   };
@@ -59,7 +61,22 @@ async function clusterOf(t: TestContext, version: keyof typeof RELEASES, ids: nu
     }
   };
   await drawEverywhere();
-  return { nodes, faults, earlier, start, drawEverywhere };
+  const reported = (pattern: RegExp) =>
+    until(
+      () => faults.some((text) => pattern.test(text)),
+      () => faults.join("\n"),
+    );
+  const upgradeWithout = async (lost: number) => {
+    await Promise.all(nodes.splice(0).map((node) => node.close()));
+    nodes.push(...ids.filter((id) => id !== lost).map((id) => start(id, present)));
+    await Promise.all(nodes.map((node) => node.ready()));
+    const voters = ({ nodes }: { nodes: readonly number[] }) => nodes.filter((id) => id !== lost);
+    const isBack = (node: (typeof nodes)[number]) =>
+      node.status().placement?.shards.every((shard) => shard.serving.length === voters(shard).length) ?? true;
+    await until(() => nodes.every(isBack));
+    await reported(new RegExp(`takes no commands .* waits for node ${lost} `));
+  };
+  return { nodes, faults, earlier, newAddress, start, drawEverywhere, reported, upgradeWithout };
 }
 
 for (const shards of [1, 3]) {
@@ -75,17 +92,12 @@ for (const shards of [1, 3]) {
   });
 
   test(`nodes of 0.4.0 with ${shards} shards get it only together, and wait until a lost one is removed`, async (t) => {
-    const { nodes, faults, earlier, start, drawEverywhere } = await clusterOf(
+    const { nodes, faults, earlier, start, drawEverywhere, reported, upgradeWithout } = await clusterOf(
       t,
       "0.4.0",
       [1, 2, 3, 4],
       shards,
     );
-    const reported = (pattern: RegExp) =>
-      until(
-        () => faults.some((text) => pattern.test(text)),
-        () => faults.join("\n"),
-      );
     await nodes[0]!.close();
     const hasty = start(1, present);
     await reported(/first upgrade all nodes to Synod 0\.5\.0/);
@@ -93,15 +105,56 @@ for (const shards of [1, 3]) {
     nodes[0] = start(1, earlier);
     await drawEverywhere();
 
-    await Promise.all(nodes.splice(0).map((node) => node.close()));
-    nodes.push(...[1, 2, 3].map((id) => start(id, present)));
-    await Promise.all(nodes.map((node) => node.ready()));
+    await upgradeWithout(4);
     const object = nodes[0]!.objects.tickets.get(KEYS[0]!);
-    await assert.rejects(object.commands.draw(), { name: "Unavailable" });
-    await reported(/takes no commands .* waits for node 4 /);
+    // With shards, a refusal may still be on its way at the deadline.
+    await assert.rejects(object.commands.draw(), {
+      name: shards === 1 ? "Unavailable" : /^(Unavailable|OutcomeUnknown)$/,
+    });
     assert.equal((await object.queries.all()).tickets.length, 2);
     await nodes[0]!.removeMember(4);
     await drawEverywhere();
     assert.doesNotMatch(faults.join("\n"), /differ/);
   });
 }
+
+for (const way of ["replaces it", "is added first"]) {
+  test(`an upgrade from 0.4.0 goes on without one of three nodes with shards, if a new one ${way}`, async (t) => {
+    const { nodes, newAddress, start, drawEverywhere, upgradeWithout } = await clusterOf(
+      t,
+      "0.4.0",
+      [1, 2, 3],
+      3,
+    );
+    await upgradeWithout(3);
+    const first = nodes[0]!;
+    await assert.rejects(first.removeMember(3), {
+      code: "MEMBER_NEEDED",
+      message: /addMember with replaces: 3$/,
+    });
+    await first.addMember({ address: newAddress, ...(way === "replaces it" && { replaces: 3 }) });
+    nodes.push(start(4, present));
+    if (way === "is added first") {
+      await until(
+        () => first.status().connected.includes(4) && first.members().every(({ hasStarted }) => hasStarted),
+      );
+      await first.removeMember(3);
+    }
+    await until(() => first.members().every(({ id }) => id !== 3));
+    await drawEverywhere();
+  });
+}
+
+test("a lost node that 0.4.0 had begun to drain can be removed while the upgrade waits for it", async (t) => {
+  const { nodes, drawEverywhere, upgradeWithout } = await clusterOf(t, "0.4.0", [1, 2, 3, 4, 5], 3);
+  // The drain cannot finish, because a shard has no majority.
+  const [lost, away] = nodes[0]!.status().placement!.shards[0]!.nodes as [number, number];
+  for (const id of [lost, away]) await nodes[id - 1]!.close();
+  const survivor = nodes.find((_, i) => ![lost, away].includes(i + 1))!;
+  const interrupted = assert.rejects(survivor.removeMember(lost));
+  await until(() => survivor.status().placement!.nodes.some(({ isDraining }) => isDraining));
+  await upgradeWithout(lost);
+  await interrupted;
+  await Promise.all([nodes[0]!.removeMember(lost), until(() => nodes[0]!.members().length === 4)]);
+  await drawEverywhere();
+});

@@ -58,20 +58,22 @@ async function markAsDraining(overview: Overview, node: NodeId): Promise<void> {
     if (plan === null || !isFormed(plan))
       throw new Unavailable("no node can leave before the shards are formed");
     const { revision, draining, copies } = plan;
-    if (draining.includes(node)) break;
     const running = [replica.options.id, ...replica.status().connected];
+    // An upgrade may be waiting for this very node, and until then the plan cannot change (V8).
+    const blocksUpgrade = !replica.takesCommands && !running.includes(node);
+    if (draining.includes(node) && !blocksUpgrade) break;
     // The leader would keep the node anyway, but the caller would wait without being told why.
     const { shards } = plannedView(overview.view, plan, true);
     const stranded = shards.find((shard) => votersOf(shard).includes(node) && !hasMajority(shard));
     if (stranded !== undefined && !running.includes(node))
       throw new MemberError("MEMBER_NEEDED", withoutMajority(stranded, node));
+    const otherWay = blocksUpgrade ? `call addMember with replaces: ${node}` : "lower the option copies";
     if (nodes.filter((id) => id !== node && running.includes(id) && !draining.includes(id)).length < copies)
       throw new MemberError(
         "MEMBER_NEEDED",
-        `without node ${node}, too few nodes are running for ${copies} copies of each shard: start or add one, or lower the option copies`,
+        `without node ${node}, too few nodes are running for ${copies} copies of each shard: start or add one, or ${otherWay}`,
       );
-    // An upgrade may be waiting for this very node, and until then the plan cannot change (V8).
-    if (!replica.takesCommands && !running.includes(node)) return replica.removeMember(node);
+    if (blocksUpgrade) return replica.removeMember(node);
     isMarked = await revisePlan(group, revision, { draining: [...draining, node] });
   }
 }
