@@ -212,3 +212,19 @@ test("V8 new cluster: it takes commands although a member is lost before the fir
   await assert.doesNotReject(add(c, 1));
   await c.closeAll();
 });
+
+test("V8: an old cluster that has never run a command also names the member that it has refused", async () => {
+  const known = new Map([1, 2, 3].map((id) => [id, 4]));
+  const c = cluster(known);
+  await c.startAll();
+  for (const id of [1, 2]) {
+    await c.clock.settle(c.replica(id).close());
+    known.delete(id);
+    await c.start(id);
+  }
+  await assert.rejects(add(c, 1), { name: "Unavailable", message: WAITS });
+  known.delete(3);
+  await restart(c, 3);
+  assert.equal(await add(c, 1), 1);
+  await c.closeAll();
+});

@@ -66,9 +66,9 @@ export interface Raise {
   readonly kind: "raise";
   readonly number: number;
   readonly migrations: readonly number[];
-  /** The time for the migrations. Synod 0.3.0 cannot read a command that has it. */
+  /** The time for the migrations. Logs of Synod 0.3.0 lack it. */
   readonly now?: number | undefined;
-  /** What the cluster records from then on. Synod 0.4.0 would ignore it, and `scripts` too. */
+  /** What the cluster records from then on. Logs of Synod 0.4.0 lack it, and `scripts` too. */
   readonly manifest?: Manifest | undefined;
   /** The text of each of the `migrations`, if they are scripts and not too large. */
   readonly scripts?: readonly string[] | undefined;

@@ -177,7 +177,7 @@ export function tooOldText(version: number): string {
   return `its release of Synod is too old for this cluster: install ${releaseOf(version)} or a later one there`;
 }
 
-/** Why this release does not work beside one that knows only `version`, and both ways out (V8). */
+/** Explains why a peer that knows only `version` is refused, and the two ways to upgrade it (V8). */
 export function skippedReleaseText(version: number): Sentence {
   const previous = releaseOf(PREVIOUS_VERSION);
   const ways = say`first upgrade all ${REPLICA}s to ${previous}, or stop all of them and then start them with the new release`;

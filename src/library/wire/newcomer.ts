@@ -28,7 +28,7 @@ export interface Search {
   /** The id of the cluster whose leader is to admit the sender. */
   readonly enters?: string | undefined;
   readonly peerUrls?: readonly string[] | undefined;
-  /** Only these runs may admit the sender or assign it an id (G10). Release 0.3.0 has neither this nor `from`. */
+  /** Only these runs may admit the sender or assign it an id (G10). A new member without it is too old. */
   readonly trusts?: readonly number[] | undefined;
   /** A sender that runs in a cluster. It leaves `address` empty, because 0.3.0 would connect to a copy there. */
   readonly from?: { readonly address: string; readonly run: number } | undefined;

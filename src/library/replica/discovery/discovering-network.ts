@@ -2,9 +2,10 @@
 // and that have found it among theirs (G10). It connects where it has found them: when all addresses change at once,
 // nobody could tell the leader (G8).
 
-import { allKnow } from "../../../base/protocol-versions.js";
+import { allKnow, PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { REPLICA, Sentence, say, type Words } from "../../faults/sentence.js";
+import { tooOldText } from "../../wire/handshake.js";
 import type { Answer, Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
 import type { LocalReplica } from "../members/member-path.js";
@@ -168,7 +169,9 @@ export class DiscoveringNetwork implements Network {
     this.#survey.hear(address);
     if (isOurs && from !== undefined && from.run !== identity.run) this.#recognizes(from.run, from.address);
     let refusal: string | undefined;
-    if (isOurs && name !== undefined && diskId !== undefined && (trusts?.includes(identity.run) ?? true)) {
+    const isNewMember = isOurs && name !== undefined && diskId !== undefined;
+    if (isNewMember && trusts === undefined) refusal = tooOldText(PROTOCOL_VERSION);
+    if (isNewMember && trusts?.includes(identity.run) === true) {
       if ("place" in usual) return usual;
       const entrant = { address, name, diskId, peerUrls, isWitness: name === this.#settings.witness };
       if (enters === identity.clusterId) refusal = this.#events.onEntrant(entrant);
@@ -256,7 +259,7 @@ export class DiscoveringNetwork implements Network {
     return standing === "trusted" || (standing === "doubtful" && this.#ticks < DOUBT_TICKS);
   }
 
-  /** Whether neither has moved. For a release that tells no list, this one must not have moved at its start. */
+  /** Whether neither has moved. If the answer has no list, this member must not have moved at its start. */
   #expects(answered: Answered): boolean {
     const info = infoIn(answered);
     const { sender } = answered.reply;

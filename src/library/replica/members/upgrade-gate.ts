@@ -18,8 +18,12 @@ export interface UpgradeGatePorts {
   readonly clock: Clock;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   readonly executor: { readonly sessions: Sessions };
-  readonly peers: { readonly members: readonly ClusterMember[]; readonly linked: readonly ReplicaId[] };
-  /** As in `EngineOptions`. Such a group waits for the one that sets its limit, and not for its own members. */
+  readonly peers: {
+    readonly members: readonly ClusterMember[];
+    readonly linked: readonly ReplicaId[];
+    knownVersion(id: ReplicaId): number;
+  };
+  /** See `EngineOptions`. If this is set, another group decides when to upgrade, and waits for the members. */
   readonly versionLimit: (() => number) | undefined;
   roster(): Roster;
   onOpened(): void;
@@ -65,10 +69,16 @@ export class UpgradeGate {
   }
 
   get #awaited(): ReplicaId[] {
-    if (this.isOpen || this.skipsAbsent) return [];
+    if (this.isOpen) return [];
     const { roster, identity, peers } = this.#ports;
     const started = roster().members.filter(({ diskId }) => diskId !== undefined);
-    return started.map(({ id }) => id).filter((id) => id !== identity.replica && !peers.linked.includes(id));
+    const absent = started
+      .map(({ id }) => id)
+      .filter((id) => id !== identity.replica && !peers.linked.includes(id));
+    if (!this.skipsAbsent) return absent;
+    // The leader never skips a member that it has seen with an old release.
+    const oldest = oldestVersionFor(identity.knownVersion);
+    return absent.filter((id) => peers.knownVersion(id) !== 0 && peers.knownVersion(id) < oldest);
   }
 
   /** Names the members for which commands wait; null if there are none. */
