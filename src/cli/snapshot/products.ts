@@ -11,6 +11,7 @@ import { timeOfStamped } from "../../library/machine/command-format.js";
 import type { Chunks } from "../../library/node/backup/destination.js";
 import { chunksOf } from "../../library/node/backup/local-files.js";
 import { STORE_NAME } from "../../library/node/directory/whole-directory.js";
+import { peekInto } from "../../library/node/directory/whose-directory.js";
 import type { BackupStream } from "../../library/node/rewind/backup-stream.js";
 import type { TimeOfCommand } from "../../library/node/rewind/directory-log.js";
 import type { StateForm } from "../../library/node/rewind/rewinding.js";
@@ -109,6 +110,10 @@ async function productOfSqlite(file: Chunks): Promise<Product> {
 
 /** By the folder in which it keeps its state. */
 export async function productOfDirectory(dataDir: string): Promise<Product> {
+  if ((await peekInto(dataDir))?.identity?.isWitness === true)
+    throw new CommandFailed(
+      `${dataDir} belongs to a witness, which has no data: use the directory of another member`,
+    );
   const ofObjects = await formOf(dataDir);
   if (ofObjects === "shards")
     throw new CommandFailed(

@@ -18,7 +18,7 @@ import { productOfBackup, productOfDirectory } from "./products.js";
 
 const HELP = `
 The source is the directory or s3://bucket/prefix/ of scheduled backups with an archived log. If several
-clusters share it, name any backup of the one that you want.
+clusters share it, give the path of any backup of your cluster instead.
 The result is an ordinary backup, which is not encrypted. It has exactly the state after one slot, and nothing that
 was committed after the time. No cluster is changed.
 

@@ -23,6 +23,17 @@ test("backups go on when a member is killed, and a failure is an alarm until it 
   const putAt = Date.now() / 1000;
   for (const i of [0, 1]) await until(async () => (await cluster.metric(i, LAST)) > putAt, outputs);
 
+  const ofWitness = startSynod([
+    "snapshot",
+    "rewind",
+    cluster.dataDir(2),
+    "--until",
+    "latest",
+    `${folder}.snap`,
+  ]);
+  assert.equal(await ofWitness.ended, 1);
+  assert.match(ofWitness.output, /belongs to a witness, which has no data/);
+
   const saved = () => readdirSync(folder).filter((name) => name.endsWith(".snap"));
   const killed = saved().sort().at(-1)!.endsWith("-1.snap") ? 0 : 1;
   const other = 1 - killed;
