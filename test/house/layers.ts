@@ -82,6 +82,7 @@ export const LAYOUT: Layout = {
     "verify/sim": words("cli runs trials faults world observer history"),
   },
   legacy: {
+    "src/cli/serve/legacy": inSource("cli/serve/serve-command.ts"),
     "src/objects/legacy": inSource("objects/object-machine.ts"),
     "src/library/machine/legacy": inSource("library/machine/named-machine.ts"),
     "src/server/kv/legacy": inSource(

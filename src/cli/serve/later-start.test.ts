@@ -10,8 +10,8 @@ import {
   trialStart,
 } from "../../../test/support/trial-start.js";
 import { peekInto } from "../../library/node/directory/whose-directory.js";
-import { isAccepted } from "./choose-settings.js";
 import { laterStart } from "./later-start.js";
+import { isAccepted } from "./legacy/choose-settings.js";
 import { planServe } from "./serve-plan.js";
 import { gatherSettings } from "./settings-sources.js";
 

@@ -8,6 +8,7 @@ import { hostPortText, isLoopback } from "../../base/host-port.js";
 import type { IdentityFile, StoredIdentity } from "../../library/wal/identity.js";
 import { foundersOf } from "../../library/wal/ownership.js";
 import { UsageError } from "../failures.js";
+import type { Peek } from "./peek.js";
 import { type Peer, parsePeers, parsePeerUrls, peerAt } from "./peer-urls.js";
 import { homeOf, identityOf, type Later, quorumsOf, type ServePlan, witnessOf } from "./serve-plan.js";
 import type { Given, SettingName } from "./settings.js";
@@ -214,4 +215,10 @@ function elsewhereText(listen: HostUrl, url: HostUrl): string {
 
 function tokenText({ token }: Known): string {
   return `ignoring --initial-cluster-token: this member was restored with the token ${JSON.stringify(token)}`;
+}
+
+/** What the data directory of the settings has. Null if they name none, or it cannot be read. */
+export async function storedFor(settings: AllSettings, peek: Peek): Promise<StoredIdentity | null> {
+  const home = valid(() => homeOf(settings));
+  return home === undefined ? null : peek(home.dataDir);
 }

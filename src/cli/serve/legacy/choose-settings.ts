@@ -2,15 +2,15 @@
 // some texts in the file as numbers. Rule: a member never loses its data because its settings are now read differently.
 
 import { resolve } from "node:path";
-import { accepts } from "../../library/replica/startup/decide.js";
-import type { StoredIdentity } from "../../library/wal/identity.js";
-import { hasData } from "./data-dir-failure.js";
-import type { Note } from "./foreign-settings.js";
-import { laterStart, valid } from "./later-start.js";
-import type { Peek } from "./peek.js";
-import { numberedPeers } from "./peer-urls.js";
-import { homeOf, type Identity, identityOf } from "./serve-plan.js";
-import type { AllSettings, GatheredSettings } from "./settings-sources.js";
+import { accepts } from "../../../library/replica/startup/decide.js";
+import type { StoredIdentity } from "../../../library/wal/identity.js";
+import { hasData } from "../data-dir-failure.js";
+import type { Note } from "../foreign-settings.js";
+import { laterStart, storedFor, valid } from "../later-start.js";
+import type { Peek } from "../peek.js";
+import { numberedPeers } from "../peer-urls.js";
+import { type Identity, identityOf } from "../serve-plan.js";
+import type { AllSettings, GatheredSettings } from "../settings-sources.js";
 
 export interface Choice {
   readonly settings: AllSettings;
@@ -34,12 +34,6 @@ export async function chooseSettings(gathered: GatheredSettings, peek: Peek): Pr
     `continuing with the existing data in ${then.dataDir}. An earlier version created it and read settings differently, ` +
     `so ${changes.join(", ")}. To create a new member with these settings, choose another --data-dir`;
   return { settings: gathered.before, note: { level: "warn", text } };
-}
-
-/** What the data directory of the settings has. Null if they name none, or it cannot be read. */
-export async function storedFor(settings: AllSettings, peek: Peek): Promise<StoredIdentity | null> {
-  const home = valid(() => homeOf(settings));
-  return home === undefined ? null : peek(home.dataDir);
 }
 
 /** Whether a start as this member would accept the data as its own. */
