@@ -50,19 +50,19 @@ export function encodeObject(
   { shape, state, alarms }: ObjectValue,
   encode: typeof encodeLimited = stateBytes,
 ): Uint8Array {
-  return encode([shape, state, ...alarms.map(alarmFields)] satisfies ObjectFields, "the object");
+  return encode([shape, state, ...alarms.map(encodeAlarm)] satisfies ObjectFields, "the object");
 }
 
-function alarmFields({ command, at, failures, argument }: Alarm): AlarmFields {
+function encodeAlarm({ command, at, failures, argument }: Alarm): AlarmFields {
   return [command, at, failures, argument];
 }
 
 export function decodeObject(record: Uint8Array): ObjectValue {
   const [shape, state, ...alarms] = stateIn(record) as ObjectFields;
-  return { shape, state, alarms: alarms.map(alarmIn) };
+  return { shape, state, alarms: alarms.map(decodeAlarm) };
 }
 
-function alarmIn([command, at, failures, argument]: AlarmFields): Alarm {
+function decodeAlarm([command, at, failures, argument]: AlarmFields): Alarm {
   return { command, at, failures, argument };
 }
 

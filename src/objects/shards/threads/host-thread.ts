@@ -5,7 +5,7 @@ import { startHost, timingOf } from "../assembly.js";
 import type { HubPort, ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import { clusterBehind, type RouterForHost } from "./cluster-port.js";
-import { sentError, withError } from "./sent-error.js";
+import { encodeError, withError } from "./sent-error.js";
 import {
   assemblyOf,
   type HostData,
@@ -54,8 +54,8 @@ const hubPort: HubPort = {
     (isForRouter ? router : hub).send(to, message);
   },
   publish: (shard, copy) => hub.tell("publish", shard, copy),
-  warn: (fault) => hub.tell("warn", withError(fault, sentError)),
-  fail: (error) => hub.tell("fail", sentError(error)),
+  warn: (fault) => hub.tell("warn", withError(fault, encodeError)),
+  fail: (error) => hub.tell("fail", encodeError(error)),
 };
 const cluster = clusterBehind(router, synodSetup.settings.shards);
 const ports = { hub: hubPort, cluster, stopwatch: watchdog.stopwatch };

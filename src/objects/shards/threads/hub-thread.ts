@@ -6,7 +6,7 @@ import { checkNode, startHub, timingOf } from "../assembly.js";
 import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../backups/backup-files.js";
 import { closeAll } from "../host/host.js";
 import { withProviders } from "./lent-credentials.js";
-import { sentError, withError } from "./sent-error.js";
+import { encodeError, withError } from "./sent-error.js";
 import {
   assemblyOf,
   type HubData,
@@ -77,7 +77,7 @@ const announce: typeof program.tell = (name, ...values) => {
 };
 
 function logging(level: keyof Logger): Logger["info"] {
-  return (fields, text) => program.tell("log", level, withError(fields, sentError), text);
+  return (fields, text) => program.tell("log", level, withError(fields, encodeError), text);
 }
 
 const logger = { info: logging("info"), warn: logging("warn"), error: logging("error") };
@@ -101,6 +101,6 @@ hub.attach(
   hosts,
 );
 for (const name of ["leader", "fault"] as const)
-  control.on(name, (event) => announce("event", name, withError(event, sentError)));
-void control.crashed.then((error) => announce("crashed", sentError(error)));
+  control.on(name, (event) => announce("event", name, withError(event, encodeError)));
+void control.crashed.then((error) => announce("crashed", encodeError(error)));
 setInterval(sendReadings, READINGS_MS);

@@ -13,7 +13,7 @@ export interface SentError {
   readonly cause: SentError | undefined;
 }
 
-export function sentError(thrown: unknown, causes = MOST_CAUSES): SentError {
+export function encodeError(thrown: unknown, causes = MOST_CAUSES): SentError {
   const { stack, cause } = Object(thrown) as Error;
   const marks: string[] = [];
   for (let owner = Object(thrown); owner !== null; owner = Object.getPrototypeOf(owner))
@@ -22,14 +22,14 @@ export function sentError(thrown: unknown, causes = MOST_CAUSES): SentError {
     record: encodeRefusal(thrown),
     stack: typeof stack === "string" ? stack : undefined,
     marks: marks.filter((mark) => mark.startsWith("synod.")),
-    cause: cause === undefined || causes === 0 ? undefined : sentError(cause, causes - 1),
+    cause: cause === undefined || causes === 0 ? undefined : encodeError(cause, causes - 1),
   };
 }
 
-export function errorIn({ record, stack, marks, cause }: SentError): Error {
+export function decodeError({ record, stack, marks, cause }: SentError): Error {
   const error = revived(decodeRefusal(record));
   for (const mark of marks) Object.defineProperty(error, Symbol.for(mark), { value: true });
-  return Object.assign(error, { stack }, cause && { cause: errorIn(cause) });
+  return Object.assign(error, { stack }, cause && { cause: decodeError(cause) });
 }
 
 /** Converts the `error` of an event or of a line of the log, if it has one. */

@@ -5,7 +5,7 @@ import { assert } from "../../../base/assert.js";
 import { decodeMessage, encodeMessage, type MessageFields } from "../mesh/message-format.js";
 import type { ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
-import { errorIn, type SentError, sentError } from "./sent-error.js";
+import { decodeError, encodeError, type SentError } from "./sent-error.js";
 
 type ArgumentsOf<Method> = Method extends (...values: infer Values) => unknown ? Values : never;
 type ResultOf<Method> = Method extends (...values: never) => infer Result ? Awaited<Result> : never;
@@ -111,7 +111,7 @@ export class ThreadPort<Own, Other> {
       assert(waiting !== undefined, "a call is answered once");
       this.#waiting.delete(item.number);
       if (item.kind === "resolve") waiting.resolve(item.value);
-      else waiting.reject(errorIn(item.error));
+      else waiting.reject(decodeError(item.error));
     }
   }
 
@@ -123,7 +123,7 @@ export class ThreadPort<Own, Other> {
     }
     new Promise((resolve) => resolve(run())).then(
       (value) => this.#post({ kind: "resolve", number, value: trimmed(value) }),
-      (error) => this.#post({ kind: "reject", number, error: sentError(error) }),
+      (error) => this.#post({ kind: "reject", number, error: encodeError(error) }),
     );
   }
 }

@@ -17,7 +17,7 @@ import { shardedNode } from "../sharded-node.js";
 import { type RouterForHost, routerForHost } from "./cluster-port.js";
 import { isInspectorOpen } from "./inspector.js";
 import { providersIn, withProviders } from "./lent-credentials.js";
-import { errorIn, withError } from "./sent-error.js";
+import { decodeError, withError } from "./sent-error.js";
 import {
   assemblyOf,
   type HubForProgram,
@@ -91,10 +91,10 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       readings = fresh;
       checkInspector();
     },
-    event: (name, event) => emit(name, withError(event, errorIn)),
+    event: (name, event) => emit(name, withError(event, decodeError)),
     // On its own, so that a logger that throws does not take the rest of the batch with it.
-    log: (level, fields, text) => queueMicrotask(() => logger?.[level](withError(fields, errorIn), text)),
-    crashed: (error) => fail(errorIn(error)),
+    log: (level, fields, text) => queueMicrotask(() => logger?.[level](withError(fields, decodeError), text)),
+    crashed: (error) => fail(decodeError(error)),
     async credentials(option) {
       const { accessKeyId, secretAccessKey, sessionToken, expiration } = await providers.get(option)!();
       return { accessKeyId, secretAccessKey, sessionToken, expiration };

@@ -6,7 +6,7 @@ import { describeId } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { HostPort, HubPort } from "../mesh/messages.js";
 import { type CopyReport, idleReport, type StuckQuery } from "../mesh/reports.js";
-import { errorIn, withError } from "./sent-error.js";
+import { decodeError, withError } from "./sent-error.js";
 import { type HostData, type HostForHub, type HubForHost, startThread } from "./setup.js";
 import { ThreadPort } from "./thread-port.js";
 import { Watchdog } from "./watchdog.js";
@@ -40,8 +40,8 @@ export function watchedHost(
       copies.set(shard, copy);
       publish(shard, copy);
     },
-    warn: (fault) => hub.warn(withError(fault, errorIn)),
-    fail: (error) => hub.fail(errorIn(error)),
+    warn: (fault) => hub.warn(withError(fault, decodeError)),
+    fail: (error) => hub.fail(decodeError(error)),
   };
   const port = new ThreadPort<HubForHost, HostForHub>(worker, forHost, (to, message) =>
     hub.send(to, message),
