@@ -100,7 +100,7 @@ test("a range of seeds ends with totals", () => {
 test("wrong usage has exit status 2, one sentence and the usage line", () => {
   const cases: [string[], RegExp][] = [
     [[], /name a search or a suite/],
-    [["shard"], /there is no search shard: use cluster, /],
+    [["shard"], /unknown search shard: choose one of cluster, /],
     [["pages", "--scenario", "x"], /pages has no --scenario/],
     [["--seed", "x"], /not a whole number/],
     [["--seeds", "5-1"], /not a range of seeds/],

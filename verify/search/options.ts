@@ -46,7 +46,7 @@ const OF_SCENARIOS: readonly Flag[] = ["scenario", "history", "save", "check"];
 export function readOptions(args: readonly string[]): Options {
   const program = commandLine().parse(args, { from: "user" });
   const [name = USUAL_SEARCH] = program.args;
-  if (!SEARCHES.has(name)) refuse(`there is no search ${name}: use ${[...SEARCHES.keys()].join(", ")}`);
+  if (!SEARCHES.has(name)) refuse(`unknown search ${name}: choose one of ${[...SEARCHES.keys()].join(", ")}`);
   if (!isSeeded(name)) refuse(`${name} has options of its own: put its name before them`);
   const options = { ...program.opts<Options>(), name };
   const given = (flags: readonly Flag[]): Flag[] => flags.filter((flag) => options[flag] !== undefined);

@@ -34,6 +34,7 @@ const KIND_COMPACT = 4;
 const KIND_LEASE_GRANT = 5;
 const KIND_LEASE_REVOKE = 6;
 const KIND_LEASE_TIMES = 7;
+/** Only old logs have this. It can still be encoded so that the searches can write such logs. */
 const KIND_LEASE_EXPIRY_IN_ONE_REVISION = 8;
 const KIND_SESSION_OPEN = 9;
 const KIND_SESSION_WRITE = 10;
