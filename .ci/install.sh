@@ -48,7 +48,7 @@ install_for() {
     DEBIAN_FRONTEND=noninteractive step apt-get install -y --no-install-recommends "${missing[@]}"
   fi
 
-  if wants 'programs|release' && [ -z "${TEST_KUBERNETES_DIR:-}" ] && ! command -v kube-apiserver >/dev/null; then
+  if wants programs && [ -z "${TEST_KUBERNETES_DIR:-}" ] && ! command -v kube-apiserver >/dev/null; then
     conda kubernetes kubernetes-server=1.34.3 kubernetes-client=1.34.3
     export TEST_KUBERNETES_DIR="$scratch/kubernetes/bin"
   fi
@@ -56,8 +56,8 @@ install_for() {
     conda seaweedfs seaweedfs=4.18
     PATH=$PATH:$scratch/seaweedfs/bin
   fi
-  if wants release && ! type helm actionlint docker-compose >/dev/null 2>&1; then
-    conda tools kubernetes-helm=4.2.0 actionlint=1.7.12 docker-compose
+  if wants release && ! command -v actionlint >/dev/null; then
+    conda tools actionlint=1.7.12
     PATH=$scratch/tools/bin:$PATH
   fi
   # Installing this package would start a server.

@@ -287,7 +287,6 @@ describe("installed", () => {
     assert.equal((await kubelet.list("persistentvolumeclaims")).length, 7);
   });
 
-  if (process.argv.includes("--quick")) return;
   test("a scheduled backup goes to S3 encrypted, and is restored on new volumes", async (t) => {
     const aws = await startS3({ atEnd: (end) => t.after(end) }, scratchFolder());
     const bucket = new URL("backups", aws.AWS_ENDPOINT_URL);

@@ -10,12 +10,14 @@ import { scratchFolder } from "../support/scratch-folder.js";
 
 /** They run at the same time, because they often wait. */
 const PARTS = ["kubernetes", "walk", "compose", "memory", "archive", "files"];
+/** The nightly run has the others. */
+const QUICK_PARTS = ["walk", "archive", "files"];
 const USAGE = `npm run test:release -- [--quick] [PART...]
 
 Runs these parts, or only the given ones: ${PARTS.join(", ")}
 
 Options:
-  --quick   do not fill a member's memory with keys, or restore the chart from S3, which needs SeaweedFS's weed`;
+  --quick   unless parts are given, run only these: ${QUICK_PARTS.join(", ")}`;
 const ALONE = ["--net", "--mount", "--pid", "--fork", "--kill-child", "--mount-proc"];
 /** A part does not wait for the processes that it has left: they end with it, because it is their namespace's first. */
 const OPTIONS = ["--test-reporter=spec", "--test-force-exit"];
@@ -26,7 +28,8 @@ const PREPARE = 'ip link set lo up && mount -t tmpfs tmpfs /run && exec "$@"';
 helpIfAsked(USAGE);
 const args = process.argv.slice(2);
 const given = args.filter((word) => word !== "--quick");
-const parts = given.length > 0 ? given : PARTS;
+const usual = args.includes("--quick") ? QUICK_PARTS : PARTS;
+const parts = given.length > 0 ? given : usual;
 const unknown = parts.find((part) => !PARTS.includes(part));
 if (unknown !== undefined || process.getuid?.() !== 0) {
   const problem = unknown === undefined ? "these tests need root on Linux" : `there is no part ${unknown}`;
@@ -48,7 +51,7 @@ await start("sh", ["-c", 'tar -xzf "$0"/synod-*-linux-x64.tar.gz --strip-compone
 await Promise.all(
   parts.map(async (part) => {
     const file = fileURLToPath(new URL(`${part}.js`, import.meta.url));
-    const command = ["sh", "-c", PREPARE, "sh", process.execPath, ...OPTIONS, file, ...args];
+    const command = ["sh", "-c", PREPARE, "sh", process.execPath, ...OPTIONS, file];
     const env = { TEST_RELEASE_DIR: release, TEST_UNPACKED_DIR: unpacked };
     const isOnly = parts.length === 1;
     const running = start("timeout", [...LIMIT, "unshare", ...ALONE, ...command], {

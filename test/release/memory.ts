@@ -91,8 +91,4 @@ async function fillAndEmpty(t: TestContext): Promise<void> {
   assert.ok(most < LIMIT, `${most} bytes`);
 }
 
-if (!process.argv.includes("--quick"))
-  test(
-    "it refuses keys that its index has no room for, and takes them again after a compaction",
-    fillAndEmpty,
-  );
+test("it refuses keys that its index has no room for, and takes them again after a compaction", fillAndEmpty);
