@@ -147,11 +147,13 @@ for (const way of ["replaces it", "is added first"]) {
 
 test("a lost node that 0.4.0 had begun to drain can be removed while the upgrade waits for it", async (t) => {
   const { nodes, drawEverywhere, upgradeWithout } = await clusterOf(t, "0.4.0", [1, 2, 3, 4, 5], 3);
+  await until(() => nodes.every((node) => node.members().every(({ isVoter }) => isVoter)));
   // The drain cannot finish, because a shard has no majority.
   const [lost, away] = nodes[0]!.status().placement!.shards[0]!.nodes as [number, number];
   for (const id of [lost, away]) await nodes[id - 1]!.close();
   const survivor = nodes.find((_, i) => ![lost, away].includes(i + 1))!;
-  const interrupted = assert.rejects(survivor.removeMember(lost));
+  await until(() => ![0, lost, away].includes(survivor.status().leader));
+  const interrupted = assert.rejects(survivor.removeMember(lost), { name: "Closed" });
   await until(() => survivor.status().placement!.nodes.some(({ isDraining }) => isDraining));
   await upgradeWithout(lost);
   await interrupted;

@@ -32,7 +32,7 @@ export class Reservation {
   readonly #onChange: () => void;
   /** While there is an owner, this timer counts its time down, one tick at a time. */
   #timer: unknown;
-  /** No waiter but this replica is granted the lock. It is 0 while there is no reservation. */
+  /** Only the replica with this id may be granted the lock. It is 0 while there is no reservation. */
   owner = 0;
 
   constructor(replica: SomeReplica, onChange: () => void) {
