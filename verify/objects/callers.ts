@@ -161,6 +161,7 @@ export class Callers {
     const { type, key, action, executions } = call;
     const before = executions.length;
     const { restores } = running.machine;
+    const hasExpired = this.#hasExpired(call);
     const told = await this.#attempt(running, call, manner);
     if (told === null) return false;
     const execution = executions.slice(Math.max(0, before - 1)).find((one) => isOutcomeOf(one, told))!;
@@ -172,6 +173,7 @@ export class Callers {
     call.isAnswered = true;
     model.object(type, key).history.see(execution.position, site.log.now);
     if (executions.length === before) {
+      demand(!hasExpired, () => `resultsExpire: action ${action.id} gets a result that has expired`);
       model.reached.add(`a repeated call gets the first ${"error" in told ? "refusal" : "result"}`);
       if (call.effect !== undefined && site.log.time.wallNow() > execution.now + ONCE_MS[type])
         model.reached.add("an effect gets the first result after onceMs");
@@ -183,6 +185,17 @@ export class Callers {
     this.#checkOrder(running, call, execution);
     if (site.dice.chance(0.2)) await this.#checkLocalRead(running, call, execution);
     return true;
+  }
+
+  /** Whether the log of the call's object is known to have passed the time until which its result is kept. */
+  #hasExpired({ type, key, effect, executions }: Call): boolean {
+    const { model, isRouted } = this.#cluster;
+    const last = executions.at(-1);
+    if (last === undefined || effect !== undefined) return false;
+    const expiry = Math.ceil(last.now + ONCE_MS[type]);
+    return [...model.calls.values()]
+      .filter((other) => !isRouted || (other.type === type && other.key === key))
+      .some((other) => other.executions.some(({ now }) => now >= expiry));
   }
 
   /** Resolves with null if the command was not answered. */
