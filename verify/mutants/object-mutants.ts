@@ -98,6 +98,7 @@ const BUGS: readonly Mutant[] = [
     file: OBJECTS,
     find: "this.onChange(null);",
     replace: "",
+    search: "shard-trials",
   },
   {
     name: "objects migration late",
@@ -277,6 +278,6 @@ const BUGS: readonly Mutant[] = [
 
 export const OBJECT_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  ...(bug.tests === undefined && { search: "objects" }),
+  ...(bug.tests === undefined && { search: bug.search ?? "objects" }),
   needsSqlite: true,
 }));

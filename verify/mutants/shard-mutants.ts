@@ -82,6 +82,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/requests.ts",
     find: "? verdictWhenFull(copy)",
     replace: '? "failed"',
+    search: "shard-trials",
   },
   {
     name: "shards watch stranded",
@@ -252,6 +253,7 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "!absent.every(votes)",
     replace: "absent.length > 0",
+    search: "shard-trials",
   },
   {
     name: "shards window shut",
@@ -365,6 +367,6 @@ const BUGS: readonly Mutant[] = [
 
 export const SHARD_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
   ...bug,
-  ...(bug.tests === undefined && { search: "shards" }),
+  ...(bug.tests === undefined && { search: bug.search ?? "shards" }),
   needsSqlite: true,
 }));

@@ -115,17 +115,23 @@ export class Readers {
     this.#watches.delete(watch);
   }
 
+  /** Every node begins to watch every object. */
+  watchAll(): void {
+    const { site, serving } = this.#cluster;
+    for (const running of serving)
+      for (const type of typesIn(running.release))
+        for (const key of KEYS) this.watch(running, type, key).catch(site.log.fail);
+  }
+
   /** Once nothing changes any more, the open watches and new ones of all objects must end up at the model's state. */
   async checkAtRest(): Promise<void> {
-    const { model, site, serving } = this.#cluster;
+    const { model } = this.#cluster;
     const isBehind = ({ running: { process, release }, type, key, latest }: Watch): boolean => {
       const version = versionIn(release);
       const state = { ...(model.object(type, key).history.state ?? initialIn(release)), shape: version };
       return process.life.isAlive && !isDeepStrictEqual(latest, { state, version });
     };
-    for (const running of serving)
-      for (const type of typesIn(running.release))
-        for (const key of KEYS) this.watch(running, type, key).catch(site.log.fail);
+    this.watchAll();
     const behind = (): string[] =>
       [...this.#watches]
         .filter(isBehind)

@@ -9,6 +9,7 @@ import { describeWork, type Work } from "./model.js";
 import type { NodeMachine } from "./node-machine.js";
 import { cancelOne, checkPendingWork } from "./pending-work.js";
 import { type Address, hasCommand, KEYS, nameOf, Release, UNLUCKY_KEY } from "./program.js";
+import { Readers } from "./readers.js";
 
 export interface Releases {
   readonly first: number;
@@ -82,6 +83,18 @@ async function deploy(cluster: Cluster, release: number, spared?: NodeMachine): 
     if (others().length > 0 && others().every(({ isUpgradedFirst }) => isUpgradedFirst)) continue;
     await log.sleep(dice.below(isRollback ? 1500 : 600));
   }
+}
+
+/** No command changes the objects meanwhile, so only the release itself can wake their watches. */
+export async function deployUnderWatches(cluster: Cluster, release: number): Promise<void> {
+  const readers = new Readers(cluster);
+  await deploy(cluster, release, cluster.site.dice.pick(cluster.withState));
+  await cluster.whole();
+  readers.watchAll();
+  await cluster.site.log.sleep(ELECTION_MS);
+  await deploy(cluster, release);
+  await cluster.whole();
+  await readers.checkAtRest();
 }
 
 /** Call this after the faults. */

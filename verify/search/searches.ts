@@ -140,6 +140,12 @@ const SEEDED = {
       "nightly-better-sqlite3": [newSeeds(250)],
     },
   },
+  "shard-trials": {
+    what: "one fault, such as a full disk or a lost zone, for a new cluster with shards",
+    load: async () => (await import("../objects/shards/trial-search.js")).search,
+    needsSqlite: true,
+    suites: { ci: ["--seeds 1-60"], nightly: [newSeeds(1000)] },
+  },
   packs: {
     what: "the database of objects against a map",
     load: async () => (await import("../packs/search.js")).search,
