@@ -82,7 +82,8 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/requests.ts",
     find: "? verdictWhenFull(copy)",
     replace: '? "failed"',
-    search: "shard-trials",
+    // In the searches, a call seldom reaches a leader between its disk filling up and its handover.
+    tests: "src/objects/shards/host/requests.test.ts",
   },
   {
     name: "shards watch stranded",

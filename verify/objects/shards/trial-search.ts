@@ -30,11 +30,12 @@ async function play(cluster: ShardCluster): Promise<void> {
   const { dice, log, settings } = site;
   log.tell("-", JSON.stringify({ size: settings.size, shards, copies, zones }));
   const callers = new Callers(cluster);
-  for (let i = 0; i < settings.size; i += 1) cluster.add(Release.withCarts);
+  for (let i = 0; i < settings.size; i += 1) cluster.add(Release.first);
   for (const forEver of [cluster.supervise(), cluster.watchPlacement(), keepNodes(cluster)])
     forEver.catch(log.fail);
   await cluster.whole();
-  if (!cluster.isCalm && dice.chance(0.1)) return deployUnderWatches(cluster, Release.corrected);
+  if (!cluster.isCalm && dice.chance(0.1))
+    return deployUnderWatches(cluster, dice.pick([Release.withCarts, Release.corrected]));
   await Promise.all(KEYS.map((key) => callers.call(dice.pick(cluster.serving), "room", key)));
   await tryAtRest(cluster, callers);
 }

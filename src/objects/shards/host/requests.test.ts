@@ -18,7 +18,7 @@ for (const [what, change, ms, verdict] of [
   ["fails at once if too many disks are full", { isQuorumFull: true }, 0, "failed"],
   ["is then refused by followers too", { isQuorumFull: true, leadingBallot: 0 }, 0, "failed"],
 ] as const) {
-  test(`a call that meets a full disk ${what}`, async () => {
+  test(`shards one disk full: a call that meets a full disk ${what}`, async () => {
     const clock = new ManualClock();
     const replica = {
       clock,
