@@ -46,6 +46,8 @@ async function campaign(): Promise<Found> {
   // A rare bug may have been caught by a longer campaign.
   const [, earlier] = /^seed (\d+)/.exec(values.first ?? "") ?? [];
   if (earlier !== undefined && !SEEDS.includes(Number(earlier))) runs.push(simulationOf(Number(earlier)));
+  const earlierWalk = Number(/^walk (\d+)/.exec(values.first ?? "")?.[1] ?? 0);
+  if (earlierWalk > walks) runs.push(...bothWalksOf(earlierWalk));
   runs.sort((a, b) => Number(b.name === values.first) - Number(a.name === values.first));
   for (const { name, run } of runs) {
     const violation = await run();
@@ -58,12 +60,16 @@ function runsOf(round: number): Run[] {
   const simulation = simulationOf(SEEDS[round]!);
   if (values.leases) return [simulation];
   return [
-    ...walksOf(round).flatMap((number) => [
-      { name: `walk ${number}`, run: () => violationOf(() => walk(walkOf(number))) },
-      { name: `walk ${number} with changes`, run: () => violationOf(() => walk(changingWalkOf(number))) },
-    ]),
+    ...walksOf(round).flatMap(bothWalksOf),
     simulation,
     ...(round === TCP_ROUND ? [{ name: "tcp", run: overTcp }] : []),
+  ];
+}
+
+function bothWalksOf(number: number): Run[] {
+  return [
+    { name: `walk ${number}`, run: () => violationOf(() => walk(walkOf(number))) },
+    { name: `walk ${number} with changes`, run: () => violationOf(() => walk(changingWalkOf(number))) },
   ];
 }
 
