@@ -1,6 +1,5 @@
 // The search `shard-trials`: only the trial with which a run of `shards` ends, on a new cluster. Each of those long
-// runs
-// draws one trial of many, so a campaign of them tries each only a few times.
+// runs draws one trial of many, so a campaign of them tries each only a few times.
 
 import { rm } from "node:fs/promises";
 import type { Search } from "../../search/search.js";
