@@ -141,7 +141,7 @@ const SEEDED = {
     },
   },
   "shard-trials": {
-    what: "one fault, such as a full disk or a lost zone, for a new cluster with shards",
+    what: "a new sharded cluster under a single fault, such as a full disk or a lost zone",
     load: async () => (await import("../objects/shards/trial-search.js")).search,
     needsSqlite: true,
     suites: { ci: ["--seeds 1-60"], nightly: [newSeeds(1000)] },

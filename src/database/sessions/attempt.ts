@@ -43,7 +43,7 @@ export class Attempt {
   /** The draft starts from this state, which is `#pinned` followed by `#ahead`. */
   readonly base: Snapshot;
   readonly thread: Thread;
-  /** It turns true with the first run, which is the only one that sends `#ahead` to the worker. */
+  /** The first run sets this. Later runs do not send `#ahead` to the worker again. */
   #hasRun = false;
   /** The worker has settled the draft by itself. Otherwise `end` has to tell it the outcome. */
   #isSettled = false;

@@ -32,7 +32,7 @@ export class Reservation {
   readonly #onChange: () => void;
   /** While there is an owner, this timer counts its time down, one tick at a time. */
   #timer: unknown;
-  /** Only the replica with this id may be granted the lock. It is 0 while there is no reservation. */
+  /** The lock is reserved for the replica with this id, or for nobody if the id is 0. */
   owner = 0;
 
   constructor(replica: SomeReplica, onChange: () => void) {
