@@ -4,8 +4,8 @@
 //   node dist/test/format/record.js VERSION
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { execFileSync, spawnSync } from "node:child_process";
+import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -21,6 +21,7 @@ import {
   range,
   txn,
 } from "../../src/server/kv/requests/requests-for-tests.js";
+import type { TestClient } from "../../src/sqlite/shared/hrana/client-for-tests.js";
 import { PROGRAM } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { addUser, enableAuth, ROOT } from "../support/gateway-calls.js";
@@ -47,6 +48,7 @@ import {
   TOKEN,
 } from "./released-members.js";
 import { openNotes } from "./released-notes.js";
+import { openPages } from "./released-pages.js";
 import { openShop } from "./released-shop.js";
 import { NODE_IDS, openWallets, WALLET_CLUSTERS, WALLET_KEYS } from "./released-wallets.js";
 
@@ -379,10 +381,7 @@ async function recordMail(scratch: string, name: string, shards: number): Promis
   await fixed.close();
 }
 
-/** `createDatabase`, with every kind of step and of value in its log; and its backup. */
-async function recordDatabase(scratch: string): Promise<void> {
-  const dataDir = join(scratch, "database");
-  const { database, client, content } = await openDatabase(dataDir);
+async function fillDatabase(client: TestClient): Promise<void> {
   await client.script(`
     CREATE TABLE shelves (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
     CREATE TABLE things (id INTEGER PRIMARY KEY AUTOINCREMENT, shelf REFERENCES shelves ON DELETE CASCADE, value,
@@ -415,10 +414,47 @@ async function recordDatabase(scratch: string): Promise<void> {
     false,
   );
   await client.execute("DELETE FROM shelves WHERE name = 'removed'");
+}
+
+/** `createDatabase`, with every kind of step and of value in its log; and its backup. */
+async function recordDatabase(scratch: string): Promise<void> {
+  const dataDir = join(scratch, "database");
+  const { database, client, content } = await openDatabase(dataDir);
+  await fillDatabase(client);
   await writeFile(join(RELEASED, "database.backup"), (await database.snapshot()).pieces);
   save("database", { outcomes: [], state: await content() });
   await database.close();
   packDirectory(dataDir, join(RELEASED, "database"));
+}
+
+/** `openDatabase`, with a transaction in pieces: while it runs, after it has stopped, its backup and its log archive. */
+async function recordPages(scratch: string): Promise<void> {
+  const folder = join(scratch, "pages");
+  const dataDir = join(folder, "data");
+  const to = join(folder, "backups");
+  const history = () =>
+    spawnSync(process.execPath, [PROGRAM, "snapshot", "history", to, "--since", "1h"], { encoding: "utf8" });
+  const { database, client, content } = await openPages({ dataDir, backups: { to, logEveryMs: 1000 } });
+  await until(
+    () => history().status === 0,
+    () => history().stderr,
+    { everyMs: 1000 },
+  );
+  await fillDatabase(client);
+  await client.execute("CREATE TABLE files (body)");
+  await client.execute("INSERT INTO files VALUES (printf('%.*c', 2500000, 'x') || 'the end')");
+  await client.execute("CREATE TABLE farewell (word)");
+  await client.execute("INSERT INTO farewell VALUES ('bye')");
+  cpSync(dataDir, join(folder, "running"), { recursive: true });
+  await until(
+    () => history().stdout.includes("farewell"),
+    () => history().stdout,
+    { everyMs: 1000 },
+  );
+  await writeFile(join(folder, "backup"), (await database.snapshot()).pieces);
+  save("pages", { outcomes: [], state: await content() });
+  await database.close();
+  packDirectory(folder, join(RELEASED, "pages"));
 }
 
 /** A snapshot, and a log that goes on after it. */
@@ -488,6 +524,7 @@ await recordNotes(scratch);
 for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) await recordWallets(scratch, name, shards);
 for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) await recordMail(scratch, name, shards);
 await recordDatabase(scratch);
+await recordPages(scratch);
 await recordJobs(scratch);
 await recordLedger(scratch, "ledger", 1 << 20);
 await recordLedger(scratch, "ledger-snapshots", 100);

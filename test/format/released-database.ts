@@ -2,6 +2,7 @@
 
 import { createDatabase } from "../../src/sqlite/index.js";
 import { TestClient } from "../../src/sqlite/shared/hrana/client-for-tests.js";
+import type { DatabaseFetch } from "../../src/sqlite/shared/hrana/fetch-type.js";
 import { freePort } from "../support/free-port.js";
 
 const CONTENT = [
@@ -17,14 +18,19 @@ export async function openDatabase(dataDir: string, restore?: string) {
   const listen = `127.0.0.1:${await freePort()}`;
   const database = createDatabase({ id: 1, members: { 1: "localhost:2380" }, listen, dataDir, restore });
   await database.ready();
+  return { database, ...clientOf(database) };
+}
+
+/** For either form of the database. Its content includes the rows of `moreQueries`. */
+export function clientOf(database: { readonly fetch: DatabaseFetch }, moreQueries: readonly string[] = []) {
   const client = new TestClient(async (path, body) => {
     const response = await database.fetch(new Request(`http://localhost${path}`, { method: "POST", body }));
     return { status: response.status, body: await response.text() };
   });
   /** A line for each part of the schema, and for each row. */
   const content = async (): Promise<string[]> => {
-    const tables = await Promise.all(CONTENT.map((query) => client.rows(query)));
+    const tables = await Promise.all([...CONTENT, ...moreQueries].map((query) => client.rows(query)));
     return tables.flat().map((row) => row.map(String).join(" | "));
   };
-  return { database, client, content };
+  return { client, content };
 }

@@ -46,7 +46,7 @@ test("the calls that 0.4.0 has logged are not saved offline without the program"
   await assert.rejects(saveStopped(join(folder, "backup"), saving), ProgramNeeded);
 });
 
-for (const version of ["0.4.0", "0.5.0"]) {
+for (const version of ["0.4.0", "0.5.0", "0.6.0"]) {
   for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) {
     for (const source of ["databases", "logs", "backup", "directories, saved offline"]) {
       test(`objects of ${version} in ${shards} shards keep all that they had: from the ${source}`, async (t) => {
@@ -81,7 +81,7 @@ for (const version of ["0.4.0", "0.5.0"]) {
   }
 }
 
-for (const version of ["0.5.0"]) {
+for (const version of ["0.5.0", "0.6.0"]) {
   for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) {
     for (const source of ["databases", "logs", "backup"]) {
       test(`packed objects of ${version} in ${shards} shards get their waiting messages: from the ${source}`, async (t) => {
