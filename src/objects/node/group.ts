@@ -30,7 +30,7 @@ export function notInForce(type: string, command: string, cause: unknown): Unava
 /** The error while a group takes no commands (V8). `why` is what its replica explains, if anything. */
 export function releasesUnknown(why = ""): Unavailable {
   return new Unavailable(
-    `not all nodes are known to run Synod 0.5.0 or later${why || ": the alarms in status() name those that are missing"}`,
+    `not all nodes are known to run Synod 0.6.0 or later${why || ": the alarms in status() name those that are missing"}`,
   );
 }
 

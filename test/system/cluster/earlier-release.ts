@@ -19,13 +19,13 @@ import { ROOT } from "../../support/checkout.js";
 export const RELEASES = {
   "0.3.0": { commit: "2585bf19d73b66f277898001f9897aa284acf129", version: 5 },
   "0.4.0": { commit: "3f6b5a77dd6e769414116d51a5d24b1b8f8c4d54", version: 6 },
-  "0.5.0": { commit: "853653e499bc20b812bfba6bd63074636038164d", version: 7 },
+  "0.6.0": { commit: "204e04bf3a60d534dbca99746c84e2d0a067e244", version: 8 },
 };
 
 type Release = keyof typeof RELEASES;
 
 /** The only one from which a running cluster is upgraded. */
-export const PREVIOUS_RELEASE: Release = "0.5.0";
+export const PREVIOUS_RELEASE: Release = "0.6.0";
 
 const CACHE = join(ROOT, "node_modules/.cache/synod-releases");
 const PROGRAM = "bin/synod.js";
