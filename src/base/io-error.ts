@@ -1,11 +1,12 @@
 // I/O errors (EIO), such as an unreadable sector. Trying again may help.
+import { isError } from "./thrown.js";
 
 export function ioError(message: string): Error {
   return Object.assign(new Error(`EIO: i/o error, ${message}`), { code: "EIO" });
 }
 
 export function isIoError(error: unknown): boolean {
-  return error instanceof Error && "code" in error && error.code === "EIO";
+  return isError(error) && "code" in error && error.code === "EIO";
 }
 
 /** The number of attempts, without a pause. The cause may be a cable or a controller. */

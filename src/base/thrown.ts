@@ -1,9 +1,14 @@
 // Any value can be thrown, even one that cannot be converted to text.
 
+/** Jest gives a test another `Error` than the one that Node.js throws. */
+export function isError(thrown: unknown): thrown is Error {
+  return thrown instanceof Error || Object.prototype.toString.call(thrown) === "[object Error]";
+}
+
 /** What was thrown, for people to read. */
 export function messageOf(thrown: unknown): string {
   try {
-    return String(thrown instanceof Error ? thrown.message : thrown);
+    return String(isError(thrown) ? thrown.message : thrown);
   } catch {
     return "a value that has no text was thrown";
   }
@@ -11,6 +16,6 @@ export function messageOf(thrown: unknown): string {
 
 /** Whether the error is one that Synod or the system reports with a code, and not a bug that needs a stack trace. */
 export function isForeseen(error: unknown): error is Error & { readonly code: string } {
-  const code = error instanceof Error && "code" in error ? error.code : undefined;
+  const code = isError(error) && "code" in error ? error.code : undefined;
   return typeof code === "string" && !code.startsWith("ERR_");
 }

@@ -1,11 +1,11 @@
 // A program with objects, as the simulated cluster runs it: each replica is a node.
 import { AsyncLocalStorage } from "node:async_hooks";
-import { clearTimeout, setTimeout } from "node:timers";
 import type { Elsewhere } from "../library/machine/another-time.js";
 import type { EffectContext, ObjectTypes } from "../objects/machine/json-object.js";
 import type { Types } from "../objects/machine/object-type.js";
 import { Objects } from "../objects/machine/objects.js";
 import { type ObjectMachine, type ObjectOptions, objectMachine } from "../objects/object-machine.js";
+import { clearTimeout, setTimeout } from "../runtime/timers.js";
 import type { PassingTime } from "./passing-time.js";
 import type { MakeMachine, SomeMachine } from "./some-machine.js";
 

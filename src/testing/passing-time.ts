@@ -1,5 +1,6 @@
 // Virtual time passes only while somebody waits for something that happens in it, such as the answer of a replica.
-import { setImmediate } from "node:timers";
+
+import { setImmediate } from "../runtime/timers.js";
 import { EventQueue } from "./virtual/event-queue.js";
 import { ProcessLife } from "./virtual/process-life.js";
 

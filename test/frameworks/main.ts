@@ -82,6 +82,22 @@ test("Vite builds without a replica, and keeps one through a reload and a restar
   await visit(1, "/again", "edited");
 });
 
+test("frameworks that replace or fake the globals", async (t) => {
+  const { example, node } = await installed(t);
+  cpSync(join(ROOT, "test/frameworks/globals"), example.folder, { recursive: true });
+  const programs = {
+    "Hono, started first": ["hono.mjs", "first"],
+    "Hono, started after a query": ["hono.mjs"],
+    Vitest: ["node_modules/vitest/vitest.mjs", "run", "vitest.test"],
+    Jest: ["node_modules/jest/bin/jest.js", "--transform={}", "jest.test"],
+  };
+  for (const [name, args] of Object.entries(programs))
+    await t.test(name, async () => {
+      for (const FAKED of name.startsWith("Hono") ? ["never"] : ["before", "after"])
+        await node(args, { FAKED, PORT: String(example.port) }).succeeded();
+    });
+});
+
 test("the data outlives the restarts of node --watch, and the test in memory passes", async (t) => {
   const { example, node, edit, visit } = await guideProject(t);
   await addOrmPackages(example.folder);

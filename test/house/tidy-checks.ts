@@ -142,6 +142,31 @@ export function checkPurity(
   return findings;
 }
 
+/** These have a process or a page to themselves, or provide the real timers. */
+const WITH_OWN_GLOBALS = ["src/cli", "src/server", "src/playground", "src/runtime"];
+const TIMER = "(?:set|clear)(?:Timeout|Interval|Immediate)|queueMicrotask|performance";
+const REPLACEABLE = new RegExp(
+  `(?<![.\\w#])(?:(?:globalThis\\.)?(?:${TIMER})|process\\.(?:nextTick|hrtime)|extends (?:Response|Request|Headers)|fetch(?=\\())\\b`,
+  "g",
+);
+
+/** What runs in the application's process relies on no global that its framework replaces, or its tests fake. */
+export function checkGlobals(files: readonly SourceFile[]): Finding[] {
+  return files.flatMap(({ path, text }) => {
+    const isEmbedded = isProduct(path) && !WITH_OWN_GLOBALS.some((folder) => isIn(path, folder));
+    if (!isEmbedded || isForTests(path) || IS_SUITE.test(path)) return [];
+    const real: string[] =
+      /import \{([^}]*)\} from "[./]*runtime\/timers\.js"/.exec(text)?.[1]?.match(/\w+/g) ?? [];
+    const say = (word: string): string => `the application may replace ${word}: see src/runtime/timers.ts`;
+    return [
+      ...matches(path, text, REPLACEABLE, (word) => (real.includes(word) ? null : say(word))),
+      ...importsOf(text)
+        .filter(({ from }) => from.startsWith("node:timers"))
+        .map(({ line, from }) => `${path}:${line}: ${say(from)}`),
+    ];
+  });
+}
+
 /** Returns a finding for every match for which `say` returns a text. */
 function matches(
   path: string,

@@ -11,6 +11,7 @@ import {
   checkCitations,
   checkColumns,
   checkCycles,
+  checkGlobals,
   checkImports,
   checkLeftovers,
   checkLineSaving,
@@ -137,6 +138,22 @@ describe("tidy: how the checks fail", () => {
     assert.equal(checkPurity([used], LAYOUT, { "src/server/kv/a.ts globalThis": "why" }).length, 0);
   });
 
+  test("globals that the application may replace", () => {
+    const bad = (...lines: string[]): number => checkGlobals([file("src/database/a.ts", ...lines)]).length;
+    const real = 'import { setTimeout } from "../runtime/timers.js";';
+    for (const line of [
+      "setImmediate(f);",
+      "globalThis.setTimeout(f, 1);",
+      "process.nextTick(f);",
+      "performance.now();",
+      "class A extends Response {}",
+      'import { scheduler } from "node:timers/promises";',
+    ])
+      assert.equal(bad(real, line), 1, line);
+    assert.equal(bad(real, "setTimeout(f, 1);"), 0);
+    assert.equal(bad("socket.setTimeout(1);"), 0);
+  });
+
   test("waiting in src/paxos/", () => {
     const bad = (path: string, line: string): number => checkPurity([file(path, line)], LAYOUT, {}).length;
     assert.equal(bad("src/paxos/a.ts", "async function f() {}"), 1);
@@ -255,6 +272,7 @@ describe("tidy: this project", () => {
     assertNone(checkImports(files, LAYOUT)));
   test("no import cycles", () => assertNone(checkCycles(files)));
   test("pure folders are pure", () => assertNone(checkPurity(files, LAYOUT, PLATFORM_USES)));
+  test("the application owns the globals", () => assertNone(checkGlobals(files)));
   test("proofs of a sync are created only in src/library/wal/", () => assertNone(checkProofs(files)));
   test("lines are short", () => assertNone(checkColumns(files)));
   test("no tricks save lines", () => assertNone(checkLineSaving(files)));

@@ -4,6 +4,7 @@ import { type TestContext, test } from "node:test";
 import { serveScript } from "../../../test/client/scripted-server.js";
 import { until } from "../../../test/support/until.js";
 import { encodeUtf8 } from "../../base/utf8.js";
+import { clearTimeout, TIMER_SOURCE } from "../../runtime/timers.js";
 import { GrpcCode } from "../../transport/grpc/codes.js";
 import type { ServerCall } from "../../transport/grpc/server-call.js";
 import {
@@ -189,7 +190,7 @@ test("a watch that is paused because nobody reads it ends too", async (t) => {
 
 test("a lease alone notices a revision that went back, but outlasts a member that lags", async (t) => {
   const { client, server, state } = await clientAtTen(t);
-  const timers = t.mock.method(globalThis, "setTimeout");
+  const timers = t.mock.method(TIMER_SOURCE, "setTimeout");
   const { signal } = await client.lease({ ttlSeconds: 600 });
   const renewals = () => timers.mock.calls.filter(({ arguments: [, ms] }) => ms === 200_000);
   const renewNow = (): void => {

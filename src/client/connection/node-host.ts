@@ -1,6 +1,7 @@
 // Gives a client the timers and sockets of Node.js.
 import { connect, type Socket } from "node:net";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "../../runtime/timers.js";
 import { connectGrpc, type GrpcChannel } from "../../transport/sockets/grpc-channel.js";
 import type { Endpoint } from "./endpoint.js";
 import type { ClientHost, Dialing } from "./host.js";
@@ -10,7 +11,7 @@ export const NODE_HOST: ClientHost = {
     now: () => performance.now(),
     at: timerAt,
     inBackground: (at, task) => timerAt(at, task)?.unref(),
-    cancel: (timer) => clearTimeout(timer as NodeJS.Timeout | undefined),
+    cancel: (timer) => clearTimeout(timer as Timer | undefined),
     soon: (task) => void setImmediate(task),
   },
   random: () => Math.random(),
@@ -18,7 +19,7 @@ export const NODE_HOST: ClientHost = {
 };
 
 /** A time that is further away than a timer can wait, about 25 days, never comes. */
-function timerAt(at: number, task: () => void): NodeJS.Timeout | undefined {
+function timerAt(at: number, task: () => void): Timer | undefined {
   const ms = Math.max(0, Math.ceil(at - performance.now()));
   return ms > MAX_TIMER_MS ? undefined : setTimeout(task, ms);
 }

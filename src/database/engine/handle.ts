@@ -1,6 +1,6 @@
 // A bare connection of SQLite, with none of the rules for clients. Its methods throw `SqlError`.
 import { isNoSpace } from "../../base/no-space.js";
-import { messageOf } from "../../base/thrown.js";
+import { isError, messageOf } from "../../base/thrown.js";
 import type { StoredValue } from "../../sqlite/shared/native/connection.js";
 import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { Unreadable } from "../pages/blocks.js";
@@ -147,6 +147,6 @@ export function errorOfFile(thrown: unknown): SqlError {
     );
   if (thrown instanceof Unreadable)
     return thrown.reason === "evicted" ? sqliteError(Code.FULL, message) : busy(message);
-  if (thrown instanceof Error && "code" in thrown) return sqliteError(Code.IOERR, message);
+  if (isError(thrown) && "code" in thrown) return sqliteError(Code.IOERR, message);
   throw thrown;
 }

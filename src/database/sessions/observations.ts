@@ -1,5 +1,6 @@
 // Records a replica's statements for its metrics and its log of slow statements. Rule: values are never logged.
 import { doublingBounds, Histogram } from "../../base/histogram.js";
+import { queueMicrotask } from "../../runtime/timers.js";
 import type { Query } from "../../sqlite/shared/hrana/backend.js";
 import { withoutLiterals } from "../engine/sql-text.js";
 import type { TaskResult } from "../threads/messages.js";

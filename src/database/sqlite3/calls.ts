@@ -1,5 +1,6 @@
 // The calls of one `Database` and its statements. They run one at a time, and each ends with its callback.
 import type { EventEmitter } from "node:events";
+import { queueMicrotask } from "../../runtime/timers.js";
 import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { LastingConnection } from "../sessions/lasting-connection.js";
 import { sqlite3ErrorOf } from "./values.js";

@@ -1,5 +1,6 @@
 // `database.sqlite3`: the package `sqlite3`, in which each `Database` is a lasting connection to one replica.
 import { EventEmitter } from "node:events";
+import { queueMicrotask } from "../../runtime/timers.js";
 import { orThrow, refused } from "../../sqlite/shared/queries/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
 import type { Sessions } from "../sessions/sessions.js";

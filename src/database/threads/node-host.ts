@@ -1,5 +1,6 @@
 // Time and chance for the engine on Node.js, in any thread.
 import { randomFillSync } from "node:crypto";
+import { performance } from "../../runtime/timers.js";
 import type { RunnerHost } from "./runner.js";
 
 export const NODE_HOST: Pick<RunnerHost, "now" | "wallNow" | "fillRandom"> = {

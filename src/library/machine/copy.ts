@@ -1,6 +1,7 @@
 // Copies the data that a state machine and its callers exchange, so that neither can change the other's. Rule: nothing
 // is rejected; values that are not plain data, such as instances of classes with methods, are shared instead.
 import { isPlain } from "./plain.js";
+import { isPlainDate } from "./storable.js";
 
 /** Longer arrays are assumed to have no named properties. */
 const SEARCHED_ARRAY = 1000;
@@ -48,7 +49,7 @@ function shallowCopyOf(value: object): object {
   if (prototype === Object.prototype) return { ...value };
   if (prototype === Map.prototype) return new Map();
   if (prototype === Set.prototype) return new Set();
-  if (prototype === Date.prototype) return new Date((value as Date).getTime());
+  if (isPlainDate(value)) return new Date(value.getTime());
   if (ArrayBuffer.isView(value)) return value instanceof DataView ? value : TypedArray.slice.call(value);
   return isPlain(value) ? Object.assign(Object.create(prototype) as object, value) : value;
 }

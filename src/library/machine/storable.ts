@@ -23,10 +23,18 @@ export function kindOf(value: unknown): number {
   if (prototype === null) return OBJECT_WITHOUT_PROTOTYPE;
   if (prototype === Map.prototype) return MAP;
   if (prototype === Set.prototype) return SET;
-  if (prototype === Date.prototype) return DATE;
   if (prototype === Uint8Array.prototype) return BYTES;
   if (prototype === buffers?.prototype) return BUFFER;
+  if (isPlainDate(value)) return DATE;
   return isPlain(value) ? OBJECT : FOREIGN;
+}
+
+/** Fake timers replace `Date` with a subclass, and a state holds dates from before, during and after that. */
+export function isPlainDate(value: object): value is Date {
+  const prototype = Object.getPrototypeOf(value) as object | null;
+  if (prototype === Date.prototype) return true;
+  if (prototype === null || Object.prototype.toString.call(value) !== "[object Date]") return false;
+  return Object.hasOwn(prototype, "setUTCMilliseconds") || Object.hasOwn(prototype.constructor, "isFake");
 }
 
 /** What a snapshot would lose of `value`, not counting its parts, such as "is a function". Null if nothing. */

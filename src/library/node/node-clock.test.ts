@@ -1,13 +1,15 @@
 // Times further away than one of Node's timers can wait.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { mockTimers } from "../../../test/support/mock-timers.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+import { TIMER_SOURCE } from "../../runtime/timers.js";
 import { NodeClock } from "./node-clock.js";
 
 test("a task that is due in months runs then, unless it is canceled meanwhile", (t) => {
   let now = 0;
-  t.mock.timers.enable({ apis: ["setTimeout"] });
-  t.mock.method(performance, "now", () => now);
+  mockTimers(t, "setTimeout");
+  t.mock.method(TIMER_SOURCE, "now", () => now);
   const pass = (ms: number): void => {
     now += ms;
     t.mock.timers.tick(ms);

@@ -1,11 +1,12 @@
 // Implements the Clock port with Node.js: a monotonic clock, timers, and callbacks at the end of a turn of the event
 // loop.
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+import { clearTimeout, performance, setImmediate, setTimeout, type Timer } from "../../runtime/timers.js";
 import type { Clock } from "../replica/ports.js";
 
 /** A long wait takes several timers, one after the other. */
 interface Wait {
-  timer?: NodeJS.Timeout;
+  timer?: Timer;
 }
 
 export class NodeClock implements Clock {

@@ -1,6 +1,5 @@
 // Opens, commits and replaces the database of the objects, together with the rest of the replicated state.
 
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { assert } from "../../base/assert.js";
 import type { CancelSignal } from "../../base/cancel.js";
 import { isNoSpace, noSpace } from "../../base/no-space.js";
@@ -14,6 +13,7 @@ import {
   stateBytes,
   stateIn,
 } from "../../library/for-products/machines.js";
+import { nextTurn, performance } from "../../runtime/timers.js";
 import { DatabaseFiles } from "../../sqlite/shared/files/database-files.js";
 import { localErrorOf, type SqliteDriver } from "../../sqlite/shared/native/driver.js";
 import { ObjectDatabase } from "../store/database.js";

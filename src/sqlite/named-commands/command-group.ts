@@ -1,6 +1,8 @@
 // Lets the commands of one turn share a savepoint, which would otherwise take longer than a short command. If one
 // throws after it has written, all are rolled back, and the others' statements run again, without their functions.
 // Rule: where a group ends has no effect on any result, so replicas need not agree on it.
+
+import { queueMicrotask } from "../../runtime/timers.js";
 import type { RowDigest } from "../shared/state/row-digest.js";
 
 /** A failure repeats no more statements than these, and no command twice. */

@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 import { promiseHooks } from "node:v8";
 import { messageOf } from "../../base/thrown.js";
+import { queueMicrotask, setImmediate } from "../../runtime/timers.js";
 
 const ADVICE = "commands and queries are synchronous, so remove async and await from their callbacks";
 const NONE: readonly Promise<unknown>[] = [];

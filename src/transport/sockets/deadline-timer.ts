@@ -1,8 +1,10 @@
 // Runs the deadlines of calls with a single timer, which sleeps until one may be due.
+
+import { clearTimeout, performance, setTimeout, type Timer } from "../../runtime/timers.js";
 import { Deadlines } from "../grpc/deadlines.js";
 
 export function runDeadlines(): Deadlines {
-  let timer: NodeJS.Timeout | undefined;
+  let timer: Timer | undefined;
   const advance = (): void => deadlines.advance(performance.now());
   const deadlines = new Deadlines(performance.now(), (at) => {
     clearTimeout(timer);

@@ -2,6 +2,7 @@
 
 import type { Socket } from "node:net";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+import { clearTimeout, performance, setTimeout } from "../../runtime/timers.js";
 import { GrpcClient } from "../grpc/client.js";
 import { Http2Connection } from "../http2/connection.js";
 import { type ConnectionLimits, DEFAULT_CONNECTION_LIMITS } from "../http2/limits.js";

@@ -3,6 +3,7 @@
 import type { Socket } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { plainAddress } from "../../base/host-port.js";
+import { performance } from "../../runtime/timers.js";
 import { GrpcServer, type GrpcServerOptions, TIMEOUT_FIELD } from "../grpc/server.js";
 import type { Client, RequestHead } from "../grpc/server-call.js";
 import { Http2Connection } from "../http2/connection.js";

@@ -1,6 +1,14 @@
 // Connects an HTTP/2 connection to a Node.js socket, plain or TLS. Everything produced in one turn of the event loop
 // leaves in one write. The socket is always read, even if the other end does not take what is sent to it.
 import type { Socket } from "node:net";
+import {
+  clearInterval,
+  clearTimeout,
+  performance,
+  setImmediate,
+  setInterval,
+  setTimeout,
+} from "../../runtime/timers.js";
 import type { Http2Connection } from "../http2/connection.js";
 
 /** How many bytes the socket may buffer. More data waits in the connection, where streams take turns. */

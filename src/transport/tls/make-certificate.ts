@@ -1,5 +1,5 @@
 // Creates certificates, for `--auto-tls`, for shared secrets and for tests.
-import type { webcrypto } from "node:crypto";
+import { webcrypto } from "node:crypto";
 import { isIP } from "node:net";
 import { Integer, OctetString, Utf8String } from "asn1js";
 import {
@@ -47,11 +47,11 @@ export async function makeCertificate(wishes: CertificateWishes): Promise<MadeCe
   const { commonName, issuer, notBefore = new Date(), notAfter } = wishes;
   const curve = { name: "ECDSA", namedCurve: "P-256" };
   const { publicKey, privateKey } =
-    wishes.keys ?? (await crypto.subtle.generateKey(curve, true, ["sign", "verify"]));
+    wishes.keys ?? (await webcrypto.subtle.generateKey(curve, true, ["sign", "verify"]));
   const certificate = new Certificate();
   certificate.version = 2;
   // The first byte keeps the number positive.
-  const serial = Uint8Array.of(1, ...crypto.getRandomValues(new Uint8Array(15)));
+  const serial = Uint8Array.of(1, ...webcrypto.getRandomValues(new Uint8Array(15)));
   certificate.serialNumber = new Integer({ valueHex: serial.buffer });
   certificate.subject = nameOf(commonName);
   certificate.issuer = issuer?.certificate.subject ?? certificate.subject;
@@ -64,7 +64,7 @@ export async function makeCertificate(wishes: CertificateWishes): Promise<MadeCe
   await certificate.sign(issuer?.privateKey ?? privateKey, "SHA-256");
   return {
     cert: pemOf("CERTIFICATE", certificate.toSchema(true).toBER()),
-    key: pemOf("PRIVATE KEY", await crypto.subtle.exportKey("pkcs8", privateKey)),
+    key: pemOf("PRIVATE KEY", await webcrypto.subtle.exportKey("pkcs8", privateKey)),
     certificate,
     privateKey,
   };

@@ -1,6 +1,6 @@
 // TLS between replicas that share a secret instead of certificate files. The secret determines the key of a CA, so
 // whoever knows it can issue a certificate that all the others trust, and nobody else can.
-import { createECDH, createHash, scrypt, type webcrypto } from "node:crypto";
+import { createECDH, createHash, scrypt, webcrypto } from "node:crypto";
 import { promisify } from "node:util";
 import type { PeerTls } from "./peer-tls.js";
 
@@ -53,8 +53,8 @@ async function keysOf(secret: string): Promise<{ keys: webcrypto.CryptoKeyPair; 
   const shown = { kty: "EC", crv: "P-256", x, y };
   const d = scalar.toString("base64url");
   const keys = {
-    publicKey: await crypto.subtle.importKey("jwk", shown, CURVE, true, ["verify"]),
-    privateKey: await crypto.subtle.importKey("jwk", { ...shown, d }, CURVE, true, ["sign"]),
+    publicKey: await webcrypto.subtle.importKey("jwk", shown, CURVE, true, ["verify"]),
+    privateKey: await webcrypto.subtle.importKey("jwk", { ...shown, d }, CURVE, true, ["sign"]),
   };
   return { keys, mark: createHash("sha256").update(point).digest("hex").slice(0, 8) };
 }

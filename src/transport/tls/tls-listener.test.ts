@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
 import { connect } from "node:tls";
+import { mockTimers } from "../../../test/support/mock-timers.js";
 import { CertificateFolder, daysFromNow, makeAuthority } from "./certificates-for-tests.js";
 import { Credentials } from "./credentials.js";
 import { protocolOptions } from "./protocol-options.js";
@@ -20,7 +21,7 @@ test("a damaged file is reported within ten seconds, even if no client connects"
     protocol: protocolOptions({}),
     tell: ({ text }) => news.push(text),
   });
-  t.mock.timers.enable({ apis: ["setInterval"] });
+  mockTimers(t, "setInterval");
   const listener = new TlsListener({
     credentials,
     asksForCertificate: false,

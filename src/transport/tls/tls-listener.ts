@@ -2,6 +2,7 @@
 import type { Socket } from "node:net";
 import { createServer, type Server, type TLSSocket } from "node:tls";
 import { plainAddress } from "../../base/host-port.js";
+import { clearInterval, setInterval, type Timer } from "../../runtime/timers.js";
 import type { Credentials } from "./credentials.js";
 import { handshakeFault } from "./handshake-fault.js";
 import type { Material } from "./material.js";
@@ -31,7 +32,7 @@ export class TlsListener {
   /** Connections whose handshake is in progress, by their origin. */
   readonly #pending = new Map<string, Socket>();
   readonly #revocable = new Map<TLSSocket, { readonly serials: string[]; readonly onRevoked: () => void }>();
-  readonly #looks: NodeJS.Timeout;
+  readonly #looks: Timer;
   #material: Material;
 
   constructor(options: TlsListenerOptions) {

@@ -1,6 +1,6 @@
 // The disk of a database that is only in memory.
-import { setImmediate } from "node:timers/promises";
 import { assert } from "../../../base/assert.js";
+import { nextTurn } from "../../../runtime/timers.js";
 import type { PageDisk, StoredFile, TemporaryFile } from "./disk.js";
 import { type ByteFile, ScratchFile } from "./scratch-file.js";
 
@@ -67,6 +67,6 @@ export class MemoryFolder implements PageDisk {
   }
 
   pause(): Promise<void> {
-    return setImmediate();
+    return nextTurn();
   }
 }

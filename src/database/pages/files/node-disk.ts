@@ -3,11 +3,11 @@ import { randomUUID } from "node:crypto";
 import { close, closeSync, constants, openSync, readSync, rmSync, statfsSync, writeSync } from "node:fs";
 import { mkdir, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { setImmediate } from "node:timers/promises";
 import { isMainThread } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
 import { renameFile, syncDirectory } from "../../../library/for-products/files.js";
 import type { StatePlace } from "../../../library/for-products/machines.js";
+import { nextTurn } from "../../../runtime/timers.js";
 import type { PageDisk, ReadableFile, ScratchDisk, StoredFile, TemporaryFile } from "./disk.js";
 
 /** Where the pages of a data directory are. */
@@ -38,7 +38,7 @@ export async function openNodeDisk({ dataDir, mustSync }: StatePlace): Promise<P
       // Some network file systems report no size.
       return blocks === 0 ? Number.MAX_SAFE_INTEGER : bavail * bsize;
     },
-    pause: () => setImmediate(),
+    pause: () => nextTurn(),
   };
 }
 

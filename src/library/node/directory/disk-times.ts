@@ -1,5 +1,6 @@
 // Measures how long the disk takes to sync the log and to commit the store.
 import { doublingBounds, Histogram } from "../../../base/histogram.js";
+import { performance } from "../../../runtime/timers.js";
 import type { DiskCallback } from "../../wal/disk.js";
 
 /** In seconds, from 1 ms to 8.2 s. */

@@ -4,6 +4,7 @@ import { lstatSync, readdirSync, readlinkSync, type Stats, statSync } from "node
 import { userInfo } from "node:os";
 import { dirname, resolve, sep } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
+import { isError } from "../../../base/thrown.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import { isMemberFile } from "../../wal/member-files.js";
 
@@ -14,7 +15,7 @@ const OF_DIRECTORY: readonly unknown[] = ["mkdir", "rename", "rmdir", "unlink"];
 
 /** The error of the system that `error` is, or that it repeats with the name of a file. Null for other errors. */
 export function fileErrorIn(error: unknown): FileError | null {
-  if (!(error instanceof Error)) return null;
+  if (!isError(error)) return null;
   const { code, syscall, cause } = error as FileError;
   if (typeof code !== "string") return null;
   if (syscall !== undefined) return /^(spawn|listen|connect|getaddrinfo)/.test(syscall) ? null : error;

@@ -2,7 +2,7 @@
 
 import { closeSync, constants, fsyncSync, openSync } from "node:fs";
 import { open, rename, stat, unlink } from "node:fs/promises";
-import { setTimeout as sleep } from "node:timers/promises";
+import { sleep } from "../../../runtime/timers.js";
 
 /** What Windows answers while a file is open elsewhere, and also if permission is missing. */
 const IN_USE: readonly unknown[] = ["EPERM", "EACCES", "EBUSY"];

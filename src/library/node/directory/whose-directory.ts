@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { isError } from "../../../base/thrown.js";
 import { OUSTED_NAME } from "../../replica/health/ousted-file.js";
 import { DataDirectoryError, readStored, type StoredIdentity, UNASSIGNED } from "../../wal/identity.js";
 import { IDENTITY_NAME } from "../../wal/open-log.js";
@@ -20,7 +21,7 @@ export async function peekInto(path: string): Promise<StoredIdentity | null> {
 
 /** Whether the error says that a directory is missing, closed to this user, or damaged. */
 export function isOfDirectory(error: unknown): boolean {
-  return error instanceof DataDirectoryError || (error instanceof Error && "syscall" in error);
+  return error instanceof DataDirectoryError || (isError(error) && "syscall" in error);
 }
 
 /** A directory directly above or below `path` with the data of a member; null if there is none. */

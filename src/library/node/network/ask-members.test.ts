@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
 import { test } from "node:test";
+import { mockTimers } from "../../../../test/support/mock-timers.js";
 import { askOverTcp } from "./ask-members.js";
 
 test("a replica that stops does not wait for a member that is silent", async (t) => {
@@ -10,7 +11,7 @@ test("a replica that stops does not wait for a member that is silent", async (t)
   await once(silent.listen(0, "127.0.0.1"), "listening");
   t.after(() => silent.close());
   // The timeout never comes.
-  t.mock.timers.enable({ apis: ["setTimeout"] });
+  mockTimers(t, "setTimeout");
   const member = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
   const stopping = new AbortController();
   silent.on("connection", () => stopping.abort());

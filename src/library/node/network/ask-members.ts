@@ -4,6 +4,7 @@
 import { setMaxListeners } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type HostPort, parseHostPort } from "../../../base/host-port.js";
+import { clearTimeout, setTimeout, type Timer } from "../../../runtime/timers.js";
 import { CertificateError } from "../../../transport/tls/certificate-error.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
@@ -113,7 +114,7 @@ function inTime(
 ): Promise<Reply> {
   // Many members are asked at once.
   setMaxListeners(0, signal);
-  let timer: NodeJS.Timeout;
+  let timer: Timer;
   let giveUp: () => void;
   return new Promise<Reply>((resolve) => {
     giveUp = () => resolve({ silence });

@@ -1,6 +1,7 @@
 // Bulk bundles take a connection of their own when they can, and the main link never suffers from it.
 import assert from "node:assert/strict";
 import { afterEach, test } from "node:test";
+import { mockTimers } from "../../../../test/support/mock-timers.js";
 import type { RawPeer } from "../../../../test/support/raw-peer.js";
 import { TcpLab } from "../../../../test/support/tcp-lab.js";
 import { CertificateFolder } from "../../../transport/tls/certificates-for-tests.js";
@@ -65,7 +66,7 @@ for (const kind of ["plain", "TLS"]) {
 }
 
 test("a bulk link that hangs is replaced, an idle one is closed, and neither is an outage", async (t) => {
-  t.mock.timers.enable({ apis: ["setInterval"] });
+  mockTimers(t, "setInterval");
   lab = await TcpLab.open({}, [1, 2]);
   const [one, two] = await startPair();
   const look = async (times: number): Promise<void> => {

@@ -1,6 +1,7 @@
 // Separate connections for bulk bundles, so that pieces of snapshots never queue in front of heartbeats.
 
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { performance } from "../../../runtime/timers.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
 import { decodeHello, decodeSighting, encodeBare, type Sighting } from "../../wire/handshake.js";
 import { decodeMessage } from "../../wire/message-codec.js";

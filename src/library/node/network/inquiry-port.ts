@@ -1,6 +1,7 @@
 // The peer port of a member that has no place yet. It answers one inquiry per connection and opens no links.
 import { createServer, type Socket } from "node:net";
 import type { ListenPlace } from "../../../base/host-port.js";
+import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
 import type { PortHandlers } from "../../replica/discovery/settings.js";
 import { FRAME_KINDS, FrameParser, MAX_HELLO_FRAME_BYTES } from "../../wire/frame.js";

@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { TLSSocket } from "node:tls";
 import { plainAddress } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { clearTimeout, nextTick, performance, setTimeout, type Timer } from "../../../runtime/timers.js";
 import { beginsWithTls } from "../../../transport/tls/first-bytes.js";
 import {
   FRAME_KINDS,
@@ -68,7 +69,7 @@ export class Link {
   readonly #events: LinkEvents;
   readonly #parser = new FrameParser(MAX_HELLO_FRAME_BYTES);
   readonly #queueBytes: number;
-  readonly #handshakeTimer: NodeJS.Timeout;
+  readonly #handshakeTimer: Timer;
   #queue: Uint8Array[] = [];
   /** Bytes of `#queue[0]` that were already written to the socket. */
   #offset = 0;
@@ -176,7 +177,7 @@ export class Link {
     this.#queued += costOf(frame);
     if (this.#pumpPlanned || this.#writing) return;
     this.#pumpPlanned = true;
-    process.nextTick(() => {
+    nextTick(() => {
       this.#pumpPlanned = false;
       this.#pump();
     });

@@ -5,6 +5,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { getDefaultResultOrder, type LookupAddress } from "node:dns";
 import { lookup } from "node:dns/promises";
 import { basename } from "node:path";
+import { setTimeout } from "../../../runtime/timers.js";
 
 /** The addresses, or an error code such as `ENOTFOUND`. */
 export type Found = LookupAddress[] | string;

@@ -1,13 +1,14 @@
 // What is remembered about names, with a resolver that answers when the test says so.
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
+import { mockTimers } from "../../../../test/support/mock-timers.js";
 import type { Found } from "./lookup-process.js";
 import { PeerNames } from "./peer-names.js";
 
 const at = (address: string) => [{ address, family: 4 }];
 
 function make(t: TestContext) {
-  t.mock.timers.enable({ apis: ["setTimeout"] });
+  mockTimers(t, "setTimeout");
   const asked: { name: string; resolve(found: Found): void }[] = [];
   const names = new PeerNames((name) => new Promise((resolve) => asked.push({ name, resolve })));
   const answer = async (found: Found): Promise<void> => {

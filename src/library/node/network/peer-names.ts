@@ -6,6 +6,7 @@ import type { LookupAddress } from "node:dns";
 import type { LookupFunction } from "node:net";
 import type { Timers } from "../../../base/clock.js";
 import { inTime } from "../../../base/wait.js";
+import { setTimeout } from "../../../runtime/timers.js";
 import { type Found, LookupProcess, lookUpHere } from "./lookup-process.js";
 
 /** A known name is looked up this much later, because starting a process for that would delay the connection. */

@@ -3,6 +3,7 @@
 // So simultaneous connections end in one link, and a half-open link blocks nobody.
 
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { clearTimeout, performance, setTimeout, type Timer } from "../../../runtime/timers.js";
 import { replicaOf, say, type Words } from "../../faults/sentence.js";
 import type { Presence } from "../../replica/reception.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
@@ -36,7 +37,7 @@ export class Peer {
   #dialled: Link | null = null;
   /** Connections that have said hello but are not the link. The deciding side has asked about them. */
   readonly #waiting = new Set<Link>();
-  #retryTimer: NodeJS.Timeout | undefined;
+  #retryTimer: Timer | undefined;
   /** Failed attempts since the last link. */
   #failures = 0;
   /** How many links in a row were lost early. */

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import { test } from "node:test";
+import { mockTimers } from "../../../../test/support/mock-timers.js";
 import { until } from "../../../../test/support/until.js";
 import { CertificateFolder, makeRevocationList } from "../../../transport/tls/certificates-for-tests.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
@@ -49,7 +50,7 @@ test("a revocation ends incoming and outgoing connections", async (t) => {
     await once(server, "listening");
     return { links, port: (server.address() as AddressInfo).port };
   };
-  t.mock.timers.enable({ apis: ["setInterval"] });
+  mockTimers(t, "setInterval");
   const member = await listen({ ...(await folder.issueFiles("member")), ca: folder.caFile, crl });
   const thief = await listen({ ...folder.save("thief", stolen), ca: folder.caFile });
   for (const [{ links }, { port }] of [

@@ -4,6 +4,7 @@
 import type { Socket, TcpNetConnectOpts } from "node:net";
 import { connect, type TLSSocket } from "node:tls";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { clearInterval, clearTimeout, setInterval, setTimeout, type Timer } from "../../../runtime/timers.js";
 import type { Credentials } from "../../../transport/tls/credentials.js";
 import { beginsWithTls } from "../../../transport/tls/first-bytes.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
@@ -37,7 +38,7 @@ export class SecureLinks {
   readonly #undecided = new Set<Socket>();
   /** Replicas that have answered without TLS. The next attempt will not use it either. */
   readonly #plain = new Set<ReplicaId>();
-  readonly #reminder: NodeJS.Timeout | undefined;
+  readonly #reminder: Timer | undefined;
 
   private constructor(options: SecureLinksOptions, server: Credentials, client: Credentials) {
     this.#options = options;

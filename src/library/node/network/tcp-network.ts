@@ -5,6 +5,7 @@ import { type AddressInfo, connect, createServer, type Server, type Socket } fro
 import { assert } from "../../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import { clearInterval, performance, setInterval, type Timer } from "../../../runtime/timers.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import { advice, fault, REPLICA, replicaOf, say, type Words } from "../../faults/sentence.js";
 import type { Identity, Network, NetworkHandlers } from "../../replica/ports.js";
@@ -64,7 +65,7 @@ export class TcpNetwork implements Network {
   /** Set by `start` if TLS is used. */
   #secure: SecureLinks | null = null;
   /** Set when `start` has succeeded. */
-  #lookTimer: NodeJS.Timeout | undefined;
+  #lookTimer: Timer | undefined;
   #closing: Promise<void> | null = null;
   #onEmpty: () => void = () => {};
 

@@ -4,15 +4,14 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import type { IncomingHttpHeaders } from "node:http";
 import { createServer } from "node:https";
-import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { Readable } from "node:stream";
 import { text } from "node:stream/consumers";
 import { type TestContext, test } from "node:test";
-import timers from "node:timers/promises";
 import { inspect } from "node:util";
 import { freePort } from "../../../../test/support/free-port.js";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
+import { TIMER_SOURCE } from "../../../runtime/timers.js";
 import { makeAuthority } from "../../../transport/tls/certificates-for-tests.js";
 import type { Values } from "./aws-files.js";
 import { Bucket } from "./bucket.js";
@@ -160,14 +159,10 @@ test("silence ends in an error, and a web page is no empty list", async (t) => {
 
 test("an outage of a minute is outlasted, with one warning, and a longer one ends in its error", async (t) => {
   let now = 0;
-  t.mock.method(performance, "now", () => now);
-  t.mock.method(timers, "setTimeout", async (ms: number) => {
+  t.mock.method(TIMER_SOURCE, "now", () => now);
+  t.mock.method(TIMER_SOURCE, "setTimeout", (task: () => void, ms: number) => {
     now += ms;
-  });
-  syncBuiltinESMExports();
-  t.after(() => {
-    t.mock.restoreAll();
-    syncBuiltinESMExports();
+    return setImmediate(task);
   });
   for (const tryMs of [0, PATIENCE.idleMs]) {
     const warnings: string[] = [];

@@ -1,8 +1,8 @@
 // Lists, reads, writes and deletes the objects of a bucket. Rule: data moves in parts, each of which is retried on its
 // own, and is hashed in small steps, because a member serves its clients on the same thread.
 import { createHash } from "node:crypto";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { AwsV4Signer } from "aws4fetch";
+import { nextTurn } from "../../../runtime/timers.js";
 import type { Values } from "./aws-files.js";
 import { Credentials } from "./credentials.js";
 import type { CredentialsProvider } from "./credentials-option.js";

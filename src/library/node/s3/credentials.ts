@@ -1,8 +1,8 @@
 // Finds the keys that sign requests, in the order of the AWS CLI. Rule: only what is configured is tried, so no
 // metadata service is asked unless a setting says so.
 
-import { setTimeout as sleep } from "node:timers/promises";
 import { messageOf } from "../../../base/thrown.js";
+import { sleep } from "../../../runtime/timers.js";
 import type { CredentialsProvider } from "./credentials-option.js";
 import {
   containerKeys,
@@ -104,7 +104,7 @@ async function providedKeys(provider: CredentialsProvider, { idleMs, signal }: L
   const done = new AbortController();
   // A function that hangs must not keep the replica from closing.
   const timeout = async (): Promise<never> => {
-    await sleep(idleMs, undefined, { signal: AbortSignal.any([done.signal, ...(signal ? [signal] : [])]) });
+    await sleep(idleMs, AbortSignal.any([done.signal, ...(signal ? [signal] : [])]));
     throw new Error(`no answer within ${idleMs} ms`);
   };
   try {

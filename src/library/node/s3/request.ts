@@ -1,7 +1,7 @@
 // Requests to S3, or for keys. Rules: each is limited in time and in the size of its answer, and follows no redirect.
 import { request as http, type IncomingHttpHeaders, type IncomingMessage } from "node:http";
 import { request as https } from "node:https";
-import { setTimeout as sleep } from "node:timers/promises";
+import { clearTimeout, performance, setTimeout, sleep } from "../../../runtime/timers.js";
 import { StoreError } from "./store-error.js";
 import { textsOf } from "./xml.js";
 
@@ -89,7 +89,7 @@ export async function withRetries<T>(
       if (!(error instanceof StoreError && error.isTransient) || isOver) throw error;
       if (tried === QUIET_TRIES) warn(`${error.message} (trying again for up to ${OUTAGE_MS / 1000} s)`);
     }
-    await sleep(Math.min(pauseMs * 2 ** (tried - 1), MAX_PAUSE_MS), undefined, { signal });
+    await sleep(Math.min(pauseMs * 2 ** (tried - 1), MAX_PAUSE_MS), signal);
   }
 }
 

@@ -4,6 +4,7 @@
 // the member gives up all that are open and begins a new series, in which its callers try again in order.
 import { assert } from "../../../base/assert.js";
 import { Closed, NoSpace, OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
+import { queueMicrotask } from "../../../runtime/timers.js";
 import {
   decodeAnswers,
   decodeQuestion,

@@ -1,6 +1,7 @@
 // Runs commands again on the caller's node, to give their results and errors their classes (O4). This program may not
 // be the leader's, so it needs the right shape of state and a time limit. The runs of one turn share that.
 import type { Clock } from "../../../base/clock.js";
+import { queueMicrotask } from "../../../runtime/timers.js";
 import type { Rerun } from "../../machine/batch.js";
 import type { EncodedValue } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";

@@ -11,6 +11,7 @@ import {
   Overloaded,
   Unavailable,
 } from "../../../library/for-products/errors.js";
+import { queueMicrotask } from "../../../runtime/timers.js";
 import type { Ending } from "../../machine/batch.js";
 import { type EncodedValue, memoryFor } from "../../machine/formats/value.js";
 import { typeIn } from "../../machine/ids.js";

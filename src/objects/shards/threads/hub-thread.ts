@@ -2,6 +2,7 @@
 import { workerData } from "node:worker_threads";
 import { announceLeftoversTo } from "../../../library/for-products/files.js";
 import type { Logger } from "../../../library/for-products/replicas.js";
+import { setInterval, setTimeout } from "../../../runtime/timers.js";
 import { checkNode, startHub, timingOf } from "../assembly.js";
 import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../backups/backup-files.js";
 import { closeAll } from "../host/host.js";

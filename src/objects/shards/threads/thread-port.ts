@@ -2,6 +2,7 @@
 // Rule: calls, answers and messages arrive in order, in one delivery for each turn.
 import type { MessagePort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
+import { setImmediate } from "../../../runtime/timers.js";
 import { decodeMessage, encodeMessage, type MessageFields } from "../mesh/message-format.js";
 import type { ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";

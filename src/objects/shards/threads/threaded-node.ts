@@ -5,6 +5,7 @@ import { messageOf } from "../../../base/thrown.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
 import { deleteLeftoversOf } from "../../../library/for-products/files.js";
 import { fillRegistry, firstReadings, Listeners, waitUntil } from "../../../library/for-products/replicas.js";
+import { queueMicrotask } from "../../../runtime/timers.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
 import type { Control, ObjectNode } from "../../node/object-node.js";

@@ -2,6 +2,7 @@
 // hang it again.
 import { messageOf } from "../../../base/thrown.js";
 import { timesOf } from "../../../library/for-products/replicas.js";
+import { clearInterval, setInterval } from "../../../runtime/timers.js";
 import { describeId } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { HostPort, HubPort } from "../mesh/messages.js";

@@ -8,6 +8,7 @@ import { createServer as createSecureServer } from "node:https";
 import type { AddressInfo } from "node:net";
 import { hostPortText } from "../../../base/host-port.js";
 import { messageOf } from "../../../base/thrown.js";
+import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 import type { Backend } from "../hrana/backend.js";
 import { HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
 import type { CheckedListenOptions, DatabaseListener } from "./listen-options.js";

@@ -2,11 +2,9 @@
 import type { DatabaseFetch } from "./fetch-type.js";
 import { errorIn } from "./responses.js";
 import type { HranaService, HttpAnswer } from "./service.js";
-import { textResponse } from "./text-response.js";
 
 /** Prisma tells these apart by SQLite's number, for which the protocol has no field. */
 const THROWN_FOR_PRISMA = ["SQLITE_CONSTRAINT", "SQLITE_BUSY"];
-const HEADERS = { "content-type": "application/json" };
 
 export function fetchOf(service: Pick<HranaService, "answer">): DatabaseFetch {
   return async (input, init) => responseOf(await answerTo(service, input, init));
@@ -42,6 +40,7 @@ async function answerTo(
   return answer;
 }
 
+/** Servers such as Hono's replace the class, and read its private state, so neither keep nor extend it. */
 function responseOf({ status, body }: HttpAnswer): Response {
-  return textResponse(body, { status, headers: HEADERS });
+  return new Response(body, { status, headers: { "content-type": "application/json" } });
 }

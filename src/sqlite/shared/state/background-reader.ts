@@ -1,8 +1,8 @@
 // Runs long queries in a worker thread, so that the replica keeps serving. Nobody else may have the file open.
 import { once } from "node:events";
 import { createRequire } from "node:module";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { Worker } from "node:worker_threads";
+import { nextTurn } from "../../../runtime/timers.js";
 import { Connection } from "../native/connection.js";
 import { builtInDriverIfAny, type SqliteDriver } from "../native/driver.js";
 
