@@ -427,7 +427,7 @@ async function recordDatabase(scratch: string): Promise<void> {
   packDirectory(dataDir, join(RELEASED, "database"));
 }
 
-/** `openDatabase`, with a transaction in pieces: while it runs, after it has stopped, its backup and its log archive. */
+/** `openDatabase`, with a transaction in pieces: running, stopped, its backup and its log archive. */
 async function recordPages(scratch: string): Promise<void> {
   const folder = join(scratch, "pages");
   const dataDir = join(folder, "data");

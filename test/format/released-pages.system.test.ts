@@ -1,4 +1,4 @@
-// The pages, the backups and the log archive that `openDatabase` of a released version has left on disk open completely.
+// The pages, backups and log archive that `openDatabase` of a released version has left on disk open completely.
 
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
@@ -23,7 +23,7 @@ const SOURCES = {
   archive(folder: string) {
     const restore = join(folder, "rewound");
     const rewind = ["snapshot", "rewind", join(folder, "backups"), "--until", "latest", restore];
-    execFileSync(process.execPath, [PROGRAM, ...rewind]);
+    execFileSync(process.execPath, [PROGRAM, ...rewind], { stdio: "pipe" });
     return { dataDir: join(folder, "new"), restore };
   },
 };
