@@ -43,10 +43,13 @@ test("lasting begin forgotten: if BEGIN gets no lock, the statements behind it f
   onCluster(async (one, _other, cluster) => {
     const { run } = connect(one);
     await run(TABLE);
-    cluster.isolate(one.id);
-    await run("BEGIN");
-    cluster.heal();
-    for (const sql of [INSERT, INSERT, "COMMIT"]) await assert.rejects(run(sql), BUSY);
+    for (const begin of ["BEGIN", "SAVEPOINT a"]) {
+      cluster.isolate(one.id);
+      await run(begin);
+      await assert.rejects(run(INSERT), BUSY);
+      cluster.heal();
+      for (const sql of [INSERT, "COMMIT"]) await assert.rejects(run(sql), BUSY);
+    }
     assert.deepEqual(await run("SELECT * FROM t"), []);
   }));
 
@@ -144,4 +147,46 @@ test("a private database and missing events are refused, and a bigint is stored"
     assert.throws(() => db.on("change" as "open", () => {}), /no event change/);
     assert.deepEqual((await query(db, "SELECT ? % 10 AS n", [2n ** 63n - 1n])).rows, [{ n: 7 }]);
     await assert.rejects(query(db, "SELECT ?", [2n ** 63n]), RangeError);
+  }));
+
+test("writes that stand between a transaction and its read fail as on a file, and the order stays", () =>
+  onCluster(async (one) => {
+    const shared = connect(one);
+    const own = connect(one);
+    await own.run(TABLE, "BEGIN", INSERT);
+    let failed = 0;
+    const writes = Array.from({ length: 20 }, async () => {
+      await assert.rejects(shared.run(INSERT), { message: "SQLITE_BUSY: database is locked" });
+      failed += 1;
+    });
+    const read = shared.run("SELECT * FROM t");
+    const later = shared.run("INSERT INTO t VALUES (2)");
+    assert.deepEqual([await read, failed], [[], 20]);
+    await Promise.all([own.run("COMMIT"), later, ...writes]);
+    assert.deepEqual(await shared.run("SELECT * FROM t"), [{ a: 1 }, { a: 2 }]);
+  }));
+
+test("a write goes on waiting if no read is behind it, or the transaction is at work or on another replica", () =>
+  onCluster(async (one, other, cluster) => {
+    const shared = connect(one);
+    await shared.run(TABLE);
+    for (const [holder, behind, meanwhile] of [
+      [one, INSERT, []],
+      [one, "SELECT 1", [INSERT]],
+      [other, "SELECT 1", []],
+    ] as const) {
+      const { run } = connect(holder);
+      await run("BEGIN", INSERT);
+      const waiting = Promise.all([shared.run(INSERT), shared.run(behind)]);
+      for (let i = 0; i < 6; i += 1) await cluster.sleep(500).then(() => run(...meanwhile));
+      await Promise.all([run("COMMIT"), waiting]);
+    }
+  }));
+
+test("a deferred transaction stops no writer before its first statement", () =>
+  onCluster(async (one) => {
+    const { run } = connect(one);
+    await run(TABLE, "BEGIN DEFERRED TRANSACTION");
+    await connect(one).run(INSERT);
+    assert.deepEqual(await run(INSERT, "ROLLBACK", "BEGIN", "COMMIT", "SELECT * FROM t"), [{ a: 1 }]);
   }));

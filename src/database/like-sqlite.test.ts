@@ -64,7 +64,7 @@ for (const [name, story] of Object.entries(STORIES)) {
         const expected = await runNatively(sql).catch((error: Error) => error.message);
         const found = await stream.execute(sql).then(
           ({ rows }) => rows,
-          (error: Error) => error.message,
+          (error: Error) => error.message.replace(/ If you cannot change the SQL.*/, ""),
         );
         assert.deepEqual({ sql, outcome: found }, { sql, outcome: expected });
         assert.deepEqual((await other.execute("SELECT 'a' LIKE 'A', total_changes()")).rows, [[1n, 0n]]);

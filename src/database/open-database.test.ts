@@ -250,3 +250,26 @@ for (const [format, name] of [
     );
   });
 }
+
+test("text in double quotes needs the option that its error names, and then stays out of the log", async (t) => {
+  const script = 'CREATE TABLE t (a CHECK (a <> "")); INSERT INTO t VALUES ("x")';
+  const strict = await opened(t, { dataDir: ":memory:" });
+  await assert.rejects(strict.client.script(script), /doubleQuotedText/);
+  await assert.rejects(strict.client.execute('SELECT "x"'), /doubleQuotedText/);
+  assert.throws(
+    () => openDatabase({ dataDir: ":memory:", doubleQuotedText: "no" as never }),
+    /true or false/,
+  );
+  const logged: object[] = [];
+  const logger = { debug() {}, info() {}, error() {}, warn: (fields: object) => void logged.push(fields) };
+  const { client } = await opened(t, {
+    dataDir: ":memory:",
+    doubleQuotedText: true,
+    logger,
+    slowStatementMs: 1,
+  });
+  await client.script(script);
+  assert.deepEqual(await client.rows('SELECT "a" FROM t WHERE a = "x"'), [["x"]]);
+  await client.execute('SELECT "secret", length(hex(randomblob(5e6)))');
+  assert.match(JSON.stringify(logged), /SELECT \?, length/);
+});

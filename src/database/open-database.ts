@@ -66,6 +66,11 @@ export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" |
   readonly maxAgeMs?: number | undefined;
   /** A statement that runs for so many milliseconds is reported to `logger`, without its values. Default: 1,000. */
   readonly slowStatementMs?: number | undefined;
+  /**
+   * Takes a word in double quotes for a text if no column has that name, as the package `sqlite3` does. A misspelled
+   * column is then no error, so set it only for SQL that you cannot change. Default: false.
+   */
+  readonly doubleQuotedText?: boolean | undefined;
 }
 
 /** What the work of `exclusively` is called with. */
@@ -138,6 +143,7 @@ const OPTIONS = [
   "statementTimeoutMs",
   "maxAgeMs",
   "slowStatementMs",
+  "doubleQuotedText",
 ];
 
 /**
@@ -158,13 +164,17 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     statementTimeoutMs = 30_000,
     maxAgeMs = 0,
     slowStatementMs = 1000,
+    doubleQuotedText = false,
     ...rest
   } = options;
   if (typeof rest.dataDir !== "string" || rest.dataDir === "")
     throw new TypeError(
       `dataDir must be the path of a directory for this replica, not ${shown(rest.dataDir)}`,
     );
+  if (typeof doubleQuotedText !== "boolean")
+    throw new TypeError(`doubleQuotedText must be true or false, not ${shown(doubleQuotedText)}`);
   const timeouts = {
+    doubleQuotedText,
     busyTimeoutMs: wholeNumber("busyTimeoutMs", busyTimeoutMs, MAX_TIMER_MS),
     idleTransactionMs: wholeNumber("idleTransactionMs", idleTransactionMs, MAX_TIMER_MS),
     statementTimeoutMs: wholeNumber("statementTimeoutMs", statementTimeoutMs, MAX_TIMER_MS),
@@ -199,6 +209,7 @@ function start(
   if (logger)
     sessions.context.observations.slowLog = {
       thresholdMs: timeouts.slowStatementMs,
+      quotes: timeouts.doubleQuotedText ? `'"` : "'",
       write: (statement) => logger.warn({ replica: replica.options.id, ...statement }, "slow statement"),
     };
   const listeners = new Listeners(sessions.backend("port"));

@@ -146,17 +146,34 @@ for (const [table, folderOf] of [
 test("a file that the engine cannot use is refused with the way out, and another can follow", async (t) => {
   const damaged = fileWith(ROWS);
   writeFileSync(damaged, readFileSync(damaged).fill(0, 4096));
+  const ofLibsql = fileWith("CREATE TABLE t (a, placeholder)");
+  writeFileSync(
+    ofLibsql,
+    readFileSync(ofLibsql, "latin1").replace(", placeholder)", ") RANDOM ROWID"),
+    "latin1",
+  );
+  const trigger = (source: string): string =>
+    `CREATE TRIGGER x AFTER DELETE ON t BEGIN SELECT * FROM ${source}; END`;
   const dataDir = newPath();
   for (const [restore, message] of [
     [fileWith("CREATE VIRTUAL TABLE posts USING fts4(body)"), /table posts .*fts5 replaces/],
     [fileWith(`PRAGMA encoding = 'UTF-16le'; ${ROWS}`), /UTF-16: convert/],
+    [fileWith(`${ROWS}; ${trigger("generate_series(1, 3)")}`), /table t .*generate_series.*trigger$/],
+    [fileWith('CREATE VIEW v AS SELECT * FROM "Own Rows" (1)'), /view v .*Own Rows/],
+    [fileWith("CREATE VIEW v AS SELECT * FROM generate_series WHERE start = 1"), /generate_series/],
+    [fileWith(`${ROWS}; ${trigger("(SELECT lower('I', 'tr_TR'))")}`), /lacks .*lower/],
+    [ofLibsql, /cannot read its schema .*ROWID/],
     [damaged, /it is damaged/],
   ] as const) {
     const database = openDatabase({ dataDir, restore }).on("fault", () => {});
     await assert.rejects(clientOf(t, database), { name: "BadBackup", message });
     await database.close();
   }
-  const client = await clientOf(t, openDatabase({ dataDir, restore: fileWith(ROWS) }));
+  // This view has not worked where the file comes from either.
+  const restore = fileWith(
+    `${ROWS}; CREATE VIEW old AS SELECT * FROM dropped; ${trigger("json_each('[]')")}`,
+  );
+  const client = await clientOf(t, openDatabase({ dataDir, restore }));
   assert.deepEqual(await client.rows(TABLES), [["t"]]);
 });
 

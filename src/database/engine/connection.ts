@@ -29,6 +29,7 @@ export type Mode = "ordinary" | "readOnly" | "prisma";
 
 export interface Conditions {
   readonly mode: Mode;
+  readonly doubleQuotedText?: boolean | undefined;
   /** For the rows. */
   readonly mostBytes: number;
   /** Asked often. An error ends the statement. */
@@ -172,6 +173,11 @@ export class Connection {
    * not in the client's own statement, where they are more often a misspelled column.
    */
   #withQuotesOfSchema<T>(sql: string, conditions: Conditions, work: () => T): T {
+    if (conditions.doubleQuotedText) {
+      // It can stay on, because the option is the same for all clients.
+      this.handle.turn("doubleQuotes", true);
+      return work();
+    }
     const isPrisma = conditions.mode === "prisma";
     const strict = isPrisma ? null : orError(work);
     const isOfQuotes =
@@ -181,7 +187,7 @@ export class Connection {
     const ownError = isPrisma
       ? null
       : orError(() => this.#compile(withBackticks(sql), conditions).prepared.finalize());
-    const outcome = ownError instanceof SqlError ? strict! : orError(work);
+    const outcome = ownError instanceof SqlError ? namingOption(strict as SqlError) : orError(work);
     this.handle.turn("doubleQuotes", false);
     this.#forgetStatements();
     return orThrow(outcome);
@@ -347,4 +353,11 @@ export class Connection {
     );
     return null;
   }
+}
+
+function namingOption({ message }: SqlError): SqlError {
+  return sqliteError(
+    Code.ERROR,
+    `${message} If you cannot change the SQL, set the option doubleQuotedText, or the server's --double-quoted-text`,
+  );
 }

@@ -11,13 +11,16 @@ import { type ByteFile, ScratchFile } from "../pages/files/scratch-file.js";
 import { PAGE_SIZES } from "../pages/sizes.js";
 import { Engine } from "./engine.js";
 import { Handle } from "./handle.js";
+import { firstTokens, unquoted } from "./sql-text.js";
 import type { WasmModule } from "./wasm.js";
 
 /** `adopt` also makes it the database of a new cluster. */
 export type Inspection = "adopt" | "check";
 
 const ENCODING_AT = 56;
-const LACKING = /^(?:no such (?:function|collation|module|tokenizer)|unknown function)/;
+const LACKING =
+  /^(?:no such (?:function|collation|module|tokenizer)|unknown function|wrong number of arguments|unsafe use of)/;
+const MISSING_TABLE = /^no such table: (?:main\.)?(.*)/s;
 const HELD_COLUMNS = "format,slot,meta,progress,digest";
 
 /** Closes the file. */
@@ -36,6 +39,14 @@ export function inspect(kind: Inspection, module: WasmModule, file: ByteFile, di
     checkIntegrity(handle);
     if (kind === "adopt") dropHeldTable(handle);
   } catch (error) {
+    if (
+      kind === "adopt" &&
+      error instanceof SqlError &&
+      error.message.startsWith("malformed database schema")
+    )
+      throw new Error(
+        `this SQLite cannot read its schema (${error.message}): change or drop that with the program that wrote it. If that cannot read it either, it is damaged`,
+      );
     const isDamage = error instanceof SqlError && ["SQLITE_CORRUPT", "SQLITE_NOTADB"].includes(error.code);
     throw isDamage ? damaged(error.message) : error;
   } finally {
@@ -58,13 +69,30 @@ function checkUsable(handle: Handle): void {
   const objects = handle.rows(
     "SELECT type, name FROM sqlite_schema WHERE type IN ('table', 'view') ORDER BY type, rootpage",
   );
+  const called = tableFunctionsIn(handle);
+  // A table that was dropped is missing in every SQLite, and the program has lived with that.
+  const isLack = ({ message }: SqlError): boolean =>
+    LACKING.test(message) || called.has(MISSING_TABLE.exec(message)?.[1]?.toLowerCase() ?? "");
   for (const [type, name] of objects as [string, string][]) {
-    const lack = errorsOfUsing(handle, name).find(({ message }) => LACKING.test(message));
+    const lack = errorsOfUsing(handle, name).find(isLack);
     if (lack === undefined) continue;
+    const hint = /fts[34]/i.test(lack.message) ? "; fts5 replaces fts3 and fts4" : "";
     throw new Error(
-      `its ${type} ${name} needs what this SQLite lacks (${lack.message}): in the file, change or drop it, or its index or trigger; fts5 replaces fts3 and fts4`,
+      `its ${type} ${name} needs what this SQLite lacks (${lack.message}): in the file, change or drop it, or its index or trigger${hint}`,
     );
   }
+}
+
+/** The names that may be table-valued functions. SQLite reports one that it lacks as a missing table. */
+function tableFunctionsIn(handle: Handle): Set<string> {
+  // This one is also used without parentheses.
+  const names = new Set(["generate_series"]);
+  for (const [sql] of handle.rows("SELECT sql FROM sqlite_schema WHERE type IN ('view', 'trigger')")) {
+    const tokens = firstTokens(String(sql).toLowerCase(), Number.POSITIVE_INFINITY);
+    for (const [i, token] of tokens.entries())
+      if (tokens[i + 1] === "(" && tokens[i - 1] !== "into") names.add(unquoted(token));
+  }
+  return names;
 }
 
 function errorsOfUsing(handle: Handle, name: string): SqlError[] {

@@ -16,6 +16,7 @@ import { Observations } from "./observations.js";
 export interface SessionTimeouts extends Timeouts {
   readonly statementTimeoutMs: number;
   readonly maxAgeMs?: number;
+  readonly doubleQuotedText?: boolean;
 }
 
 export class Context implements GateAccess {
@@ -39,6 +40,8 @@ export class Context implements GateAccess {
    * tries again if the count has grown meanwhile.
    */
   busyCalls = 0;
+  /** Since when the transaction that has this replica's turn has waited for its client. Otherwise it is infinite. */
+  silentSince = Number.POSITIVE_INFINITY;
   /** This is the number of the newest stream. No number is used twice. */
   #streams = 0;
 

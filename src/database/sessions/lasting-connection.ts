@@ -5,17 +5,29 @@
 import { MOST_ANSWER_BYTES } from "../../sqlite/shared/api/listen-options.js";
 import type { Query } from "../../sqlite/shared/hrana/backend.js";
 import { NO_RESULT, type Outcome } from "../../sqlite/shared/queries/results.js";
-import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
-import { firstTokens, headOf, statementsOf, unquoted } from "../engine/sql-text.js";
+import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import { firstTokens, statementsOf, unquoted } from "../engine/sql-text.js";
 import { plainQuery } from "../threads/runner.js";
+import type { Context } from "./context.js";
 import { runScript } from "./script.js";
 import { type Session, TemporaryObjectsLost } from "./session.js";
-import { CONTROL_TOKENS, isControl, kindOf, type StatementKind } from "./statement-kind.js";
+import { CONTROL_TOKENS, isControl, isDeferredBegin, kindOf, type StatementKind } from "./statement-kind.js";
 
-const LOCKING_BEGIN = /^BEGIN (?:IMMEDIATE|EXCLUSIVE)$/;
+/** The busy timeout of the package `sqlite3`. */
+const PATIENCE_MS = 1000;
+const LOOK_MS = 5;
+/** Sequelize repeats a statement only after these very words. */
+const LOCKED = "database is locked";
+
+/** Where a call stands among those of its connection. */
+export interface QueuedCall {
+  readonly calledAt: number;
+  isReadBehind(): boolean;
+}
 
 /** It takes one call at a time. */
 export class LastingConnection {
+  readonly #context: Context;
   readonly session: Session;
   /**
    * These are the open transaction's savepoints, outermost first, with null for its BEGIN. Outside a transaction, the
@@ -30,12 +42,44 @@ export class LastingConnection {
   /** It is true while a statement runs, unless that controls a transaction or a savepoint. */
   #isInterruptible = false;
 
-  constructor(session: Session) {
+  constructor(context: Context, session: Session) {
+    this.#context = context;
     this.session = session;
   }
 
   async execute(query: Query): Promise<Outcome> {
     return (await this.#runSome([query])).at(-1)!;
+  }
+
+  now(): number {
+    return this.#context.replica.clock.now();
+  }
+
+  /**
+   * A write may wait for a transaction of this process, whose code waits for a read that is queued behind that write.
+   * If it looks like that, the write fails, as on a file. The read must not overtake it instead.
+   */
+  async executeQueued(query: Query, call: QueuedCall): Promise<Outcome> {
+    const { session } = this;
+    if (!session.isAutocommit) return this.execute(query);
+    const context = this.#context;
+    const { clock } = context.replica;
+    const patienceMs = Math.min(PATIENCE_MS, context.timeouts.idleTransactionMs / 2);
+    let hasGivenWay = false;
+    let timer: unknown;
+    const look = (): void => {
+      const now = clock.now();
+      const dueAt = Math.max(call.calledAt, Math.min(context.silentSince, now)) + patienceMs;
+      hasGivenWay = now >= dueAt && session.isAmongWriters && this.#isInterruptible && call.isReadBehind();
+      if (hasGivenWay) session.abandon();
+      else timer = clock.at(Math.max(dueAt, now + LOOK_MS), look);
+    };
+    const running = this.execute(query);
+    look();
+    const outcome = await running.finally(() => clock.cancel(timer));
+    return hasGivenWay && outcome instanceof SqlError && outcome.code === "SQLITE_BUSY"
+      ? busy(LOCKED)
+      : outcome;
   }
 
   /** Stops at the first error. */
@@ -94,8 +138,7 @@ export class LastingConnection {
     if (isExpected) return NO_RESULT;
     this.#levels = [kind === "savepoint" ? name : null];
     const outcome = await this.#run(query);
-    const isDeferred =
-      kind === "savepoint" || (kind === "begin" && !LOCKING_BEGIN.test(headOf(query.sql, 2)));
+    const isDeferred = kind === "savepoint" || isDeferredBegin(query.sql);
     if (!(outcome instanceof SqlError && isDeferred)) return outcome;
     // Statements that are queued behind it must not commit one by one.
     this.session.endTransaction(outcome);

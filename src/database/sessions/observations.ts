@@ -7,6 +7,8 @@ import type { TaskResult } from "../threads/messages.js";
 
 export interface SlowLog {
   readonly thresholdMs: number;
+  /** The quotes that may enclose a value. */
+  readonly quotes?: string;
   write(statement: { readonly ms: number; readonly sql: string }): void;
 }
 
@@ -37,7 +39,7 @@ export class Observations {
     const { slowLog } = this;
     if (slowLog === null || ms < slowLog.thresholdMs) return;
     // A logger that throws must not turn a commit into an error.
-    queueMicrotask(() => slowLog.write({ ms: Math.round(ms), sql: withoutLiterals(sql) }));
+    queueMicrotask(() => slowLog.write({ ms: Math.round(ms), sql: withoutLiterals(sql, slowLog.quotes) }));
   }
 
   noteError(code: string): void {

@@ -23,6 +23,7 @@ import {
   endsTransaction,
   foreignKeysSetBy,
   isControl,
+  isDeferredBegin,
   kindOf,
   type StatementKind,
 } from "./statement-kind.js";
@@ -56,7 +57,12 @@ interface Writing {
   owesBegin: boolean;
 }
 
-type Transaction = Writing | ReadOnlyTransaction | { readonly kind: "failed"; readonly error: SqlError };
+/** It is `deferred` on a lasting connection between a plain `BEGIN` and the first statement. */
+type Transaction =
+  | Writing
+  | ReadOnlyTransaction
+  | { readonly kind: "deferred" }
+  | { readonly kind: "failed"; readonly error: SqlError };
 
 export class Session {
   readonly #context: Context;
@@ -90,6 +96,8 @@ export class Session {
    * when the abandoned call has ended.
    */
   isGone = false;
+  /** The running statement has joined the queue of writers. */
+  isAmongWriters = false;
 
   constructor(context: Context, writers: Writers, origin: Origin, values: StreamValues) {
     this.#context = context;
@@ -186,6 +194,7 @@ export class Session {
     const { replica, observations } = this.#context;
     const startedAt = replica.clock.now();
     replica.clock.cancel(this.#idleTimer);
+    this.#noteSilence(Number.POSITIVE_INFINITY);
     this.#begunDuring = this.#context.exclusiveWork;
     try {
       if (this.isGone) throw clientHasGone();
@@ -200,6 +209,7 @@ export class Session {
       if (error.code === "SQLITE_BUSY") this.#context.busyCalls += 1;
       return error;
     } finally {
+      this.isAmongWriters = false;
       if (this.#transaction?.kind === "writing") this.#watchIdleness();
       else {
         this.#context.futureTenants.delete(this.#stream);
@@ -238,8 +248,8 @@ export class Session {
     if (kind === "begin" || kind === "beginReadOnly") {
       if (transaction !== null)
         throw new SqlError("SQLITE_ERROR", "cannot start a transaction within a transaction");
-      // Even a deferred transaction takes its turn now: if it waited until its first write, its reads could be stale.
-      if (kind === "begin") await this.#beginWriting(true);
+      if (this.#origin === "lasting" && isDeferredBegin(first.sql)) this.#transaction = { kind: "deferred" };
+      else if (kind === "begin") await this.#beginWriting(true);
       else this.#transaction = new ReadOnlyTransaction(await this.#pin(true));
       return null;
     }
@@ -249,9 +259,13 @@ export class Session {
       else transaction.useSavepoint(kind, first.sql);
       return null;
     }
+    if (transaction?.kind === "deferred" && endsTransaction(kind)) {
+      this.#transaction = null;
+      return null;
+    }
     if (transaction !== null)
       return this.#runInTransaction(
-        transaction,
+        transaction.kind === "deferred" ? await this.#beginDeferred() : transaction,
         leading(queries, (next) => !isControl(next)),
         mostBytes,
       );
@@ -276,8 +290,17 @@ export class Session {
   }
 
   #taskOf(queries: readonly Query[], form: Form, mostBytes: number, mode: Mode = "ordinary"): Task {
-    const timeoutMs = this.#context.timeouts.statementTimeoutMs;
-    return { stream: this.#stream, values: this.values, queries, form, mode, mostBytes, timeoutMs };
+    const { statementTimeoutMs: timeoutMs, doubleQuotedText } = this.#context.timeouts;
+    return {
+      stream: this.#stream,
+      values: this.values,
+      queries,
+      form,
+      mode,
+      doubleQuotedText,
+      mostBytes,
+      timeoutMs,
+    };
   }
 
   /** For a task that leaves no transaction open. */
@@ -293,6 +316,7 @@ export class Session {
     if (this.#home !== null || this.#origin === "migrator" || this.#rebuild?.isWatched)
       return this.#runInTurn(await this.#beginWriting(false), task);
     this.#writers.checkRoom();
+    this.isAmongWriters = true;
     return this.#adopt(await this.#writers.write(task, this));
   }
 
@@ -343,11 +367,17 @@ export class Session {
     this.#writers.checkRoom();
     const { replica, observations } = this.#context;
     const since = replica.clock.now();
+    this.isAmongWriters = true;
     this.#endTurn = await this.#writers.turn(this);
     observations.noteLockWait(replica.clock.now() - since);
   }
 
+  #noteSilence(since: number): void {
+    if (this.#endTurn !== null) this.#context.silentSince = since;
+  }
+
   #leaveTurn(): void {
+    this.#noteSilence(Number.POSITIVE_INFINITY);
     this.#endTurn?.();
     this.#endTurn = null;
   }
@@ -357,6 +387,16 @@ export class Session {
     this.#checkHome();
     this.#transaction = { kind: "writing", attempt: new Attempt(this.#context, this.#home), owesBegin };
     return this.#transaction;
+  }
+
+  /** Even a read takes the turn: if that waited until the first write, what was read could be stale. */
+  async #beginDeferred(): Promise<Writing> {
+    try {
+      return await this.#beginWriting(true);
+    } catch (error) {
+      this.#abort(sqlErrorOf(error));
+      throw error;
+    }
   }
 
   /** Several `queries` neither begin nor end a transaction. */
@@ -430,6 +470,7 @@ export class Session {
   #watchIdleness(): void {
     if (this.#origin === "migrator") return;
     const { replica, timeouts } = this.#context;
+    this.#noteSilence(replica.clock.now());
     this.#idleTimer = replica.clock.at(replica.clock.now() + timeouts.idleTransactionMs, () => {
       if (this.#origin === "lasting" && this.isUnlimited) this.#watchIdleness();
       else this.endTransaction(idleForTooLong(timeouts.idleTransactionMs));

@@ -56,6 +56,7 @@ export class Sessions {
 
   connect(pragmas: StreamValues["pragmas"]): LastingConnection {
     return new LastingConnection(
+      this.context,
       new Session(this.context, this.writers, "lasting", { ...NEW_CONNECTION, pragmas }),
     );
   }

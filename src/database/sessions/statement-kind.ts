@@ -59,6 +59,10 @@ export function isControl(kind: StatementKind): boolean {
   return CONTROLS.some((control) => control.kind === kind);
 }
 
+export function isDeferredBegin(sql: string): boolean {
+  return kindOf(sql) === "begin" && !/^BEGIN (?:IMMEDIATE|EXCLUSIVE)$/.test(headOf(sql, 2));
+}
+
 export function endsTransaction(kind: StatementKind): boolean {
   return kind === "commit" || kind === "rollback";
 }

@@ -2,7 +2,7 @@
 import type { EventEmitter } from "node:events";
 import { queueMicrotask } from "../../runtime/timers.js";
 import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
-import type { LastingConnection } from "../sessions/lasting-connection.js";
+import type { LastingConnection, QueuedCall } from "../sessions/lasting-connection.js";
 import { sqlite3ErrorOf } from "./values.js";
 
 export type Callback = (...results: never[]) => void;
@@ -13,6 +13,9 @@ export class Calls {
   readonly connection: LastingConnection;
   /** The queue has no limit, because refusing one call of a queued transaction would commit the others. */
   #last: Promise<void> = Promise.resolve();
+  /** How many queued calls that have not begun look like reads. */
+  #reads = 0;
+  #calledAt = 0;
   /** What all calls get once the connection is closed. */
   refusal: SqlError | null = null;
 
@@ -20,8 +23,16 @@ export class Calls {
     this.connection = connection;
   }
 
-  add(caller: EventEmitter, callback: Callback | undefined, work: Work): void {
+  get running(): QueuedCall {
+    return { calledAt: this.#calledAt, isReadBehind: () => this.#reads > 0 };
+  }
+
+  add(caller: EventEmitter, callback: Callback | undefined, work: Work, isRead = false): void {
+    const calledAt = this.connection.now();
+    if (isRead) this.#reads += 1;
     this.#last = this.#last.then(async () => {
+      if (isRead) this.#reads -= 1;
+      this.#calledAt = calledAt;
       const results = await this.#resultsOf(work);
       // What a callback throws is an uncaught exception, and does not stop the queue.
       queueMicrotask(() => {

@@ -4,6 +4,7 @@ import { NO_ARGUMENTS } from "../../sqlite/shared/queries/arguments.js";
 import { orThrow, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
 import { statementsOf } from "../engine/sql-text.js";
+import { kindOf } from "../sessions/statement-kind.js";
 import type { Sqlite3Database, Sqlite3Statement } from "./api.js";
 import { type Callback, type Calls, takeCallback, type Work } from "./calls.js";
 import { argumentsOf, mapOf, type Row, rowsOf } from "./values.js";
@@ -97,28 +98,29 @@ export class Statement extends EventEmitter implements Sqlite3Statement {
     const callback = takeCallback(given);
     const bound = argumentsOf(given);
     const isFinalized = this.#isFinalized;
-    this.#calls.add(this, callback, (connection) => {
+    const bindAndWork: Work = (connection) => {
       if (isFinalized) throw sqliteError(Code.MISUSE, "Statement is already finalized");
       if (bound !== null) {
         this.#arguments = bound;
         this.#cursor = null;
       }
       return work(connection);
-    });
+    };
+    this.#calls.add(this, callback, bindAndWork, ["read", "pragma"].includes(kindOf(this.#first)));
     return this;
   }
 
   async #execute(rows: "none" | "first" | "all"): Promise<Row[]> {
     const { connection } = this.#calls;
     this.#cursor = null;
-    const outcome = await connection.execute({
+    const query = {
       ...this.#arguments,
       sql: this.#first,
       wantsRows: rows !== "none",
       stopsAtFirstRow: rows === "first",
       hasOptionalArguments: true,
-    });
-    const result = orThrow(outcome);
+    };
+    const result = orThrow(await connection.executeQueued(query, this.#calls.running));
     const { rowid, changes } = connection.session.values;
     this.lastID = Number(rowid);
     this.changes = Number(changes);

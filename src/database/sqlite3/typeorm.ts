@@ -1,6 +1,8 @@
 // TypeORM 1 has no driver for `sqlite3`, so we stand in for Expo's SQLite, whose API is asynchronous too. TypeORM also
 // runs all transactions of SQLite on one connection, where concurrent ones would mix.
 // Here each query runner has its own.
+
+import { firstTokens, headOf } from "../engine/sql-text.js";
 import type { Sqlite3Database, Sqlite3Module } from "./api.js";
 import { Pool, query } from "./pool.js";
 
@@ -9,8 +11,12 @@ interface QueryRunner {
   readonly isTransactionActive: boolean;
   beforeMigration(): Promise<void>;
   connect(): Promise<object>;
+  query(sql: string, values?: unknown[], isStructured?: boolean): Promise<unknown>;
   release(): Promise<void>;
 }
+
+/** By the empty list of rows that an insert has given. */
+const insertedIds = new WeakMap<object, number>();
 
 interface Driver {
   queryRunner: QueryRunner | undefined;
@@ -42,9 +48,26 @@ export function typeormSource<Options, Source extends { readonly driver: object 
   const create = driver.createQueryRunner.bind(driver);
   driver.createQueryRunner = () => {
     driver.queryRunner = undefined;
-    return withOwnConnection(create(), pool);
+    return withOwnConnection(withInsertedIds(create()), pool);
   };
   return source;
+}
+
+/** TypeORM's runner for Expo gives the id only if the SQL begins with exactly `INSERT INTO`. */
+function withInsertedIds(runner: QueryRunner): QueryRunner {
+  const run = runner.query.bind(runner);
+  runner.query = async (sql, values, isStructured) => {
+    const result = (await run(sql, values, true)) as { raw: unknown; records: object };
+    result.raw = insertedIds.get(result.records) ?? result.raw;
+    return isStructured ? result : result.raw;
+  };
+  return runner;
+}
+
+function isInsertWithoutRows(sql: string): boolean {
+  if (!["INSERT", "REPLACE", "WITH"].includes(headOf(sql, 1))) return false;
+  const words = firstTokens(sql, Number.POSITIVE_INFINITY).map((word) => word.toUpperCase());
+  return words.includes("INTO") && !words.includes("RETURNING");
 }
 
 function withOwnConnection(runner: QueryRunner, pool: Pool): QueryRunner {
@@ -83,6 +106,7 @@ function expoConnectionOf(connection: Sqlite3Database): object {
     prepareAsync: (sql: string) => ({
       async executeAsync(values?: unknown[]): Promise<object> {
         const { rows, changes, lastID } = await query(connection, sql, values);
+        if (isInsertWithoutRows(sql)) insertedIds.set(rows, lastID);
         return { changes, lastInsertRowId: lastID, getAllAsync: () => rows };
       },
       finalizeAsync() {},

@@ -194,7 +194,7 @@ export class Runner {
   }
 
   /** Returns the function that starts the time of a statement, or throws if none may begin. */
-  #timekeeper({ mode, timeoutMs }: Task, index: number): (mostBytes: number) => Conditions {
+  #timekeeper({ mode, doubleQuotedText, timeoutMs }: Task, index: number): (mostBytes: number) => Conditions {
     const signals = this.#signals;
     let deadline = this.#host.now() + timeoutMs;
     const interruption = (): SqlError | null => {
@@ -206,7 +206,7 @@ export class Runner {
       if (signals !== null) deadline = this.#host.now() + timeoutMs;
       const reason = interruption();
       if (reason !== null) throw reason;
-      return { mode, mostBytes, interruption };
+      return { mode, doubleQuotedText, mostBytes, interruption };
     };
   }
 }

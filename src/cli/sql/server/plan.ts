@@ -56,6 +56,7 @@ export function planServer(settings: AllSettings, environment: Environment): Sql
     busyTimeoutMs: millisecondsIn(get("busy-timeout")),
     idleTransactionMs: millisecondsIn(get("idle-transaction-timeout")),
     slowStatementMs: millisecondsIn(get("slow-statement-time")),
+    doubleQuotedText: booleanIn(get("double-quoted-text")),
     statementTimeoutMs: millisecondsIn(get("statement-timeout")),
   };
   return {
@@ -154,4 +155,10 @@ function millisecondsIn({ text, source }: Given): number {
 function streamsIn({ text, source }: Given): number {
   if (/^[1-9]\d{0,5}$/.test(text)) return Number(text);
   throw new UsageError(`${source} is "${text}"; use a number from 1 to 999999`);
+}
+
+function booleanIn({ text, source }: Given): boolean {
+  if (text !== "true" && text !== "false")
+    throw new UsageError(`${source} must be true or false, not "${text}"`);
+  return text === "true";
 }

@@ -62,6 +62,12 @@ export const SQL_SETTINGS: readonly Setting[] = [
   own("idle-transaction-timeout", "duration", "how long a transaction that may write can be silent", "5s"),
   own("statement-timeout", "duration", "how long a statement may run, also in a migration", "30s"),
   own("slow-statement-time", "duration", "how long a statement must take to be logged", "1s"),
+  own(
+    "double-quoted-text",
+    "boolean",
+    "take a word in double quotes for a text if it names no column",
+    "false",
+  ),
   own("max-streams", "number", "how many calls and transactions may be open at a time", "1000"),
   shared("log-level"),
   shared("log-format"),

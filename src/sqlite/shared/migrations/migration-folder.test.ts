@@ -51,6 +51,11 @@ test("folders of Prisma and of drizzle-kit 1.0 are in the order of their names, 
     assert.deepEqual(migrationsIn(folderWith({ ...files, ...own })), ["1", "2", "3"]);
 });
 
+test("a loose file in Prisma's folder is ignored, as by Prisma", () => {
+  for (const lock of [{}, { "migration_lock.toml": 'provider = "sqlite"' }])
+    assert.deepEqual(migrationsIn(folderWith({ ...lock, "1/migration.sql": "1", "undo.sql": "2" })), ["1"]);
+});
+
 test("line ends and byte-order marks make no difference", () => {
   const sql = "INSERT INTO notes\nVALUES ('é\n');\n";
   const ofWindows = `\ufeff${sql.replaceAll("\n", "\r\n")}`;
@@ -66,6 +71,8 @@ test("a folder that cannot be used is refused with the reason", () => {
     [journal(["a"]), /a\.sql is missing/],
     [{ ...journal(["a"]), "a.sql": "", "b.sql": "" }, /b\.sql is not in meta._journal\.json/],
     [{ "a.sql": "" }, /has a\.sql, but no meta._journal\.json/],
+    [{ "a.sql": "", "migration_lock.toml": 'provider = "sqlite"' }, /has no migrations/],
+    [{ "a.sql": "", "1/migration.sql": "--> statement-breakpoint" }, /a\.sql .* would never run/],
     [{ "1/snapshot.json": '{ "dialect": "sqlite" }' }, /migration\.sql is missing/],
     [{ "meta/_journal.json": "<<<<<<< HEAD" }, /_journal\.json is not JSON/],
     [{ "meta/_journal.json": '{ "dialect": "sqlite" }' }, /has no list of entries/],

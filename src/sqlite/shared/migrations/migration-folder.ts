@@ -73,21 +73,27 @@ function filesOfSubfolders(path: string): MigrationFile[] {
   const lock = join(path, PRISMA_LOCK);
   if (existsSync(lock)) checkDialect(lock, /^provider\s*=\s*"(.*)"/m.exec(textOf(lock))?.[1]);
   const names = namesIn(path).flatMap((name) => {
-    if (name.endsWith(".sql")) {
-      throw new TypeError(
-        `${path} has ${name}, but no ${JOURNAL}: copy the whole folder that drizzle-kit has written, or pass a list of SQL texts`,
-      );
-    }
     if (!statSync(join(path, name)).isDirectory()) return [];
     const snapshot = join(path, name, "snapshot.json");
     if (existsSync(snapshot)) checkDialect(snapshot, jsonOf(snapshot).dialect);
     return name;
   });
   const fileOf = (name: string): string => join(path, name, "migration.sql");
+  const loose = namesIn(path).find((name) => name.endsWith(".sql") && !names.includes(name));
+  if (loose !== undefined && !existsSync(lock) && !names.some((name) => existsSync(fileOf(name)))) {
+    throw new TypeError(
+      `${path} has ${loose}, but no ${JOURNAL} and no folder with a migration.sql: give the whole folder that drizzle-kit or Prisma has written`,
+    );
+  }
   // A deploy may have left out all files but the SQL.
   const isOfDrizzle = (name: string): boolean =>
     existsSync(join(path, name, "snapshot.json")) || textOf(fileOf(name)).includes(BREAKPOINT);
   const tool = !existsSync(lock) && names.some(isOfDrizzle) ? TOOLS.drizzle1 : TOOLS.prisma;
+  // Prisma ignores such a file. In Drizzle's folder, it may be a migration from before 1.0.
+  if (loose !== undefined && tool !== TOOLS.prisma)
+    throw new TypeError(
+      `${join(path, loose)} is in no folder of its own, so it would never run: remove it, or add it with "drizzle-kit generate --custom"`,
+    );
   return names.map((name) => ({ path: fileOf(name), tool, name, writtenAt: timeIn(name) }));
 }
 

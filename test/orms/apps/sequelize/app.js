@@ -1,5 +1,6 @@
 // The application with Sequelize.
 import assert from "node:assert/strict";
+import { setTimeout as sleep } from "node:timers/promises";
 import { DataTypes, UniqueConstraintError } from "sequelize";
 import { database } from "./database.js";
 import { migrate, sequelize } from "./guide.js";
@@ -42,4 +43,20 @@ export async function tryCarelessly() {
   assert.equal(await Note.count(), notes);
   assert.ok((await Note.findOne()).createdAt instanceof Date);
   await Note.truncate({ restartIdentity: true });
+  await forgetTransaction();
+}
+
+/** Requests read and write beside their own transactions, while others write. */
+async function forgetTransaction() {
+  await sequelize.transaction(() => Note.create({}));
+  const others = [];
+  const request = async (transaction) => {
+    await Note.create({}, { transaction });
+    others.push(Note.create({}), Note.create({}));
+    await sleep(20);
+    await Note.findAll();
+  };
+  await Promise.all([sequelize.transaction(request), sequelize.transaction(request)]);
+  await Promise.all(others);
+  assert.equal(await Note.count(), 7);
 }

@@ -37,4 +37,9 @@ export async function tryCarelessly() {
   source.migrations.pop();
   assert.deepEqual(await rows("PRAGMA foreign_keys"), [{ foreign_keys: 1 }]);
   for (const sql of ["BEGIN", "PRAGMA foreign_keys = OFF"]) await assert.rejects(rows(sql), /query runner/);
+  await rows("CREATE TABLE notes (text)");
+  for (const [i, verb] of ["INSERT", "\n  insert", "INSERT OR IGNORE", "/* a */ REPLACE"].entries())
+    assert.equal(await rows(`${verb} INTO notes VALUES ('returning')`), i + 1);
+  assert.deepEqual(await rows("insert into notes select 1 where 0 returning text"), []);
+  await rows("DROP TABLE notes");
 }
