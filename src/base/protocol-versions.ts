@@ -36,8 +36,6 @@ export const SINCE = {
   steadySqlite: 7,
   /** The record of the backups says when a cluster that began empty saved its first one. */
   emptyStart: 8,
-  /** Before a migration, a replica of `createDatabase` reserves the write lock, and asks the others for their room. */
-  guardedMigrations: 8,
   /** `synod/drizzle` reads a default that is written like a name as text, as SQLite does. */
   namesAsDefaults: 8,
   /** `synod/sqlite` undoes a statement with which SQLite has corrupted an index. */
@@ -48,6 +46,8 @@ export const SINCE = {
   safeDeploys: 8,
   /** A request for a read carries the promise of its origin (R8). */
   readsWithPromise: 8,
+  /** The receiver of a slow message tells its sender that it is arriving (E1). Only those two need to know this. */
+  progressReports: 9,
 } as const;
 
 /** The first release with each version. */

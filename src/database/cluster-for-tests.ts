@@ -48,14 +48,24 @@ function assemble({ id, replica, pages }: PageLife, timeouts: Partial<SessionTim
   };
 }
 
-/** Of three replicas, `work` gets a follower and the leader. */
+/** Of three replicas, `work` gets a follower and the leader. `replicaOf` gives the latest life of any. */
 export function onCluster(
-  work: (follower: SqlReplica, leader: SqlReplica, cluster: PageCluster) => Promise<void>,
+  work: (
+    follower: SqlReplica,
+    leader: SqlReplica,
+    cluster: PageCluster,
+    replicaOf: (id: number) => SqlReplica,
+  ) => Promise<void>,
   timeouts: Partial<SessionTimeouts> = {},
 ): Promise<void> {
   const replicas = new Map<number, SqlReplica>();
   const cluster = new PageCluster({ onStart: (life) => replicas.set(life.id, assemble(life, timeouts)) });
   return cluster.run(() =>
-    work(replicas.get((cluster.leader % 3) + 1)!, replicas.get(cluster.leader)!, cluster),
+    work(
+      replicas.get((cluster.leader % 3) + 1)!,
+      replicas.get(cluster.leader)!,
+      cluster,
+      (id) => replicas.get(id)!,
+    ),
   );
 }

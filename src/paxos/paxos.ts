@@ -39,7 +39,7 @@ import {
   startReadRound,
   tellCallers,
 } from "./steps/serving.js";
-import { discountLongMessage, discountPause } from "./steps/stalls.js";
+import { discountLongMessage, discountPause, promiseInFlightTo } from "./steps/stalls.js";
 import { watchLost } from "./steps/watching-losses.js";
 import { watchWitness } from "./steps/witnessing.js";
 import type { Ballot, ReplicaId, Slot } from "./terms/ballot.js";
@@ -94,6 +94,11 @@ export class Paxos {
 
   get chosenUpTo(): Slot {
     return this.state.learner.chosenUpTo;
+  }
+
+  /** Like `chosenUpTo`, but it includes the slots that others say are chosen, and whose values are missing here. */
+  get heardUpTo(): Slot {
+    return Math.max(this.chosenUpTo, this.state.catchUp.heardUpTo);
   }
 
   /** Who votes on which slot, as of `chosenUpTo`. */
@@ -362,6 +367,7 @@ function onMessage(p: PaxosState, from: ReplicaId, m: Message, now: number, out:
 /** Handles a new connection. Messages sent over the old one may be lost (P7). */
 function onLinkUp(p: PaxosState, peer: ReplicaId, now: number, out: Outbox): void {
   p.election.linkUp(peer, now);
+  if (peer === promiseInFlightTo(p, now)) p.longPromise = null;
   if (p.isFull) forgetHandovers(p, now);
   if (p.catchUp.isBehind(p.learner.chosenUpTo)) p.catchUp.askSoon(now + p.heartbeatMs);
   if (p.isLeading) {

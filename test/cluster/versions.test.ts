@@ -189,6 +189,8 @@ for (const [name, wayOut] of Object.entries(WAYS_OUT)) {
       for (const id of [1, 2]) {
         await assert.rejects(add(c, id), { name: "Unavailable", message: WAITS });
         assert.match(c.replica(id).status().alarms.join(), WAITS);
+        await c.clock.settle(c.replica(id).ready());
+        assert.equal(c.replica(id).status().waitsForUpgrade, true);
         assert.equal(await c.clock.settle(c.replica(id).read(null)), 1);
         assert.equal((await onDisk(c, id)).version, old);
       }
@@ -198,6 +200,7 @@ for (const [name, wayOut] of Object.entries(WAYS_OUT)) {
       assert.equal(await c.clock.settle(waiting), 2);
       assert.equal(c.replica(2).roster?.version, NOW);
       assert.doesNotMatch(c.replica(2).status().alarms.join(), WAITS);
+      assert.equal(c.replica(2).status().waitsForUpgrade, undefined);
       await c.closeAll();
     }
   });

@@ -17,7 +17,7 @@ export class InvalidArgument extends ClientError {
 
 /**
  * The write may have been executed, or may still be: the connection broke, or the time was over, before its result
- * arrived. Read the keys before you repeat it. `cause` says what happened.
+ * arrived. Repeat it only in a transaction with a compare. `cause` says what happened.
  */
 export class OutcomeUnknown extends ClientError {
   override readonly name = "OutcomeUnknown";

@@ -1,7 +1,7 @@
 // All that the sessions use of a replica's pages, in the main thread: they pin a snapshot, read its blocks, and commit
 // what an overlay has changed. docs/internals/database.md has the rules that comments in this folder cite by number.
 import { assert } from "../../base/assert.js";
-import { StateCorrupt } from "../../library/for-products/errors.js";
+import { OutcomeUnknown, StateCorrupt } from "../../library/for-products/errors.js";
 import { WitnessMachine } from "../../library/for-products/replicas.js";
 import type { BlockSource, Snapshot } from "./blocks.js";
 import type { ScratchDisk, TemporaryFile } from "./files/disk.js";
@@ -9,6 +9,7 @@ import { type PageReplica, storeOf } from "./machine.js";
 import { Chain } from "./proposing/chain.js";
 import { commit, discardAbandoned, type Outcome, type Proposal } from "./proposing/commit.js";
 import { answerAboutRoom } from "./proposing/room.js";
+import { UnknownCommits } from "./proposing/unknown-commits.js";
 import type { SharedFile } from "./sharing/link.js";
 import type { TableChanges } from "./state/table-changes.js";
 import type { PageStore } from "./store.js";
@@ -19,11 +20,13 @@ const HEAVY = { blocks: 4096, afterwardsMs: 10_000 };
 export class Pages implements BlockSource, ScratchDisk {
   readonly #replica: PageReplica;
   readonly chain: Chain;
+  readonly unknownCommits: UnknownCommits;
   #busyUntil = Number.NEGATIVE_INFINITY;
 
   constructor(replica: PageReplica) {
     this.#replica = replica;
-    this.chain = new Chain(replica);
+    this.chain = new Chain(replica, (proposal) => this.commit(proposal));
+    this.unknownCommits = new UnknownCommits(replica);
     answerAboutRoom(replica);
     discardAbandoned(replica).catch((error: Error) => replica.fail(error));
   }
@@ -90,7 +93,12 @@ export class Pages implements BlockSource, ScratchDisk {
   }
 
   /** Never rejects. */
-  commit(proposal: Proposal): Promise<Outcome> {
-    return commit(this.#replica, proposal);
+  async commit(proposal: Proposal): Promise<Outcome> {
+    const outcome = await commit(this.#replica, proposal);
+    if (outcome.kind !== "unknown") return outcome;
+    this.unknownCommits.add();
+    const advice = `a read on replica ${this.#replica.options.id} gives the final answer`;
+    const error = new OutcomeUnknown(`${outcome.error.message}; ${advice}`, { cause: outcome.error });
+    return { kind: "unknown", error };
   }
 }

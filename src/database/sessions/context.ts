@@ -13,6 +13,9 @@ import { ThreadPool } from "../threads/thread-pool.js";
 import { Freshness } from "./freshness.js";
 import { Observations } from "./observations.js";
 
+/** SQL runs in workers, so only the program can block a migrator. A dead one costs the others this long. */
+const RESERVED_MS = 1750;
+
 export interface SessionTimeouts extends Timeouts {
   readonly statementTimeoutMs: number;
   readonly maxAgeMs?: number;
@@ -51,7 +54,7 @@ export class Context implements GateAccess {
     this.pages = pages;
     this.timeouts = timeouts;
     this.chain = pages.chain;
-    this.gate = new WriteGate(this, timeouts.busyTimeoutMs);
+    this.gate = new WriteGate(this, timeouts.busyTimeoutMs, RESERVED_MS);
     this.threads = new ThreadPool(
       { platform, clock, report: (fault, cause) => replica.report(fault, cause) },
       timeouts.busyTimeoutMs,
@@ -78,7 +81,15 @@ export class Context implements GateAccess {
 
   catchUp(): Promise<void> {
     const refusal = this.refusalOfWitness;
-    return refusal === null ? this.#freshness.catchUp() : Promise.reject(refusal);
+    if (refusal !== null) return Promise.reject(refusal);
+    return this.pages.unknownCommits.areSettled ? this.#freshness.catchUp() : this.#catchUpAndFence();
+  }
+
+  /** Rule 9. The read comes first, so that a replica which is cut off or behind adds nothing to the log. */
+  async #catchUpAndFence(): Promise<void> {
+    const { unknownCommits } = this.pages;
+    await this.#freshness.catchUp();
+    if (!unknownCommits.areSettled) await unknownCommits.fence();
   }
 
   /** Pins a state that has all that was committed before the call. */
@@ -89,7 +100,8 @@ export class Context implements GateAccess {
 
   /** The same, but the state may be as old as `maxAgeMs` allows. */
   pinRecent(): Promise<Snapshot> {
-    return this.#freshness.isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
+    const isFresh = this.#freshness.isFresh && this.pages.unknownCommits.areSettled;
+    return isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
   }
 
   newStream(): number {

@@ -24,7 +24,7 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   /**
    * Resolves when there is also a leader and this replica has caught up with it, so that commands and reads are served.
    * Rejects like `started`. It waits as long as it takes, unless `signal` is aborted: then it rejects with
-   * `Unavailable` and the replicas that are missing.
+   * `Unavailable` and the replicas that are missing. A later call waits again while this replica is far behind.
    */
   ready(options?: ReadyOptions): Promise<void>;
   /** Resolves with the reason if the replica had to stop, for example after a failed write. Exit the process then. */

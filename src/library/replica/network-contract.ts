@@ -50,6 +50,7 @@ export class NetworkRecorder implements NetworkHandlers {
   readonly faults: { readonly peer: ReplicaId; readonly text: string }[];
   /** Peers with whom a long message was on its way. */
   readonly carried = new Set<ReplicaId>();
+  readonly hungUp = new Set<ReplicaId>();
   /** Replicas that `onLinkUp` refuses. */
   readonly refused = new Set<ReplicaId>();
   /** Replicas that `refusal` refuses, and why. */
@@ -75,6 +76,10 @@ export class NetworkRecorder implements NetworkHandlers {
     this.links.push(`up ${peer.replica}`);
     this.identities.push(peer);
     return true;
+  }
+
+  onHangUp(peer: ReplicaId): void {
+    this.hungUp.add(peer);
   }
 
   onCarrying(peer: ReplicaId): void {

@@ -51,6 +51,8 @@ export interface NetworkHandlers {
   onLinkUp(peer: Identity): boolean;
   /** The connection closed, and one reconnect at once was refused or took over 30 ms; or the first attempt failed. */
   onLinkDown(peer: ReplicaId): void;
+  /** The other side has closed the link or refuses connections, as when its process has ended. Not for mere silence. */
+  onHangUp?(peer: ReplicaId): void;
   /** Called again and again while a long message moves to or from `peer`, on whatever waits behind it. */
   onCarrying(peer: ReplicaId): void;
   onMessage(from: ReplicaId, message: PeerMessage): void;
@@ -94,6 +96,8 @@ export interface EngineEvents extends FaultEvents {
   onLeader(leader: ReplicaId, ballot: Ballot): void;
   /** A replica is linked, or is no more. */
   onLinks(): void;
+  /** See `NetworkHandlers`. */
+  onHangUp?(peer: ReplicaId): void;
   /** A failed write, read or assertion, or its removal: the replica must stop. `crashed` waits for `recorded`. */
   onBroken(error: Error, recorded?: Promise<void>): void;
 }

@@ -108,6 +108,8 @@ export class Replica<C, R, Q, A> {
   restoredFrom: RestoredFrom | undefined;
   /** A product replaces this if it cannot do a leader's work at times. A priority then brings no leadership here. */
   wantsToLead = (): boolean => true;
+  /** A product replaces this to learn that a peer has closed its link, as it does when its process ends. */
+  onHangUp = (_peer: ReplicaId): void => {};
 
   constructor(options: ReplicaOptions<C, R, Q, A>) {
     const { requestTimeoutMs } = options;
@@ -135,6 +137,7 @@ export class Replica<C, R, Q, A> {
       events: {
         onLeader: (leader, ballot) => this.#onLeader(leader, ballot),
         onLinks: () => this.#onLinks(),
+        onHangUp: (peer) => this.onHangUp(peer),
         onFault: (text, error) => this.#onFault(text, error),
         onWell: (text) => this.#onWell(text),
         onBroken: (error, recorded) => this.#crash(error, recorded),
@@ -240,8 +243,18 @@ export class Replica<C, R, Q, A> {
 
   /** Why it is not ready even with a leader and a sound state (G9, G11); null if nothing else is missing. */
   get unreadyReason(): string | null {
-    const reason = this.options.policy?.unreadyReason ?? null;
+    const reason = this.options.policy?.unreadyReason ?? this.#running?.lagReason ?? null;
     return reason && worded(reason, this.options.wording);
+  }
+
+  /** How long this replica takes to execute what it hears to be chosen. Infinity until it has first caught up. */
+  get lagMs(): number {
+    return this.#running?.lag.ms ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** Whether the link to `peer` is congested, while those to a quorum are not. */
+  isStraggler(peer: ReplicaId): boolean {
+    return this.#running?.congestion.isStraggler(peer) === true;
   }
 
   /** Why it takes no calls although it is open; null if it takes them. */

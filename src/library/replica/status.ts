@@ -37,6 +37,11 @@ export interface ReplicaStatus {
    * start. That ends after the length of that lease. Until then, do not stop another replica.
    */
   readonly waitsToVote?: true;
+  /**
+   * Present while the cluster takes no commands, because a member that is away has yet to be upgraded. `ready` resolves
+   * even so, since a program may have to remove that member. A readiness probe should fail.
+   */
+  readonly waitsForUpgrade?: true;
   /** Its state differs from the majority's: it stops serving and copies the state from one of them. */
   readonly isFenced: boolean;
   /**

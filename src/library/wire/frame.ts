@@ -32,6 +32,8 @@ export const FRAME_KINDS = {
   inquiry: 11,
   answer: 12,
   bulk: 13,
+  /** A frame from the other side is arriving, but slowly. */
+  progress: 14,
 } as const;
 
 export type FrameKind = (typeof FRAME_KINDS)[keyof typeof FRAME_KINDS];
@@ -88,6 +90,11 @@ export class FrameParser {
     this.limit = limit;
     this.#chunk = new Uint8Array(0);
     this.#partial = new Uint8Array(0);
+  }
+
+  /** Whether a part of the next frame has arrived. Only after `next` has returned null. */
+  get isWithinFrame(): boolean {
+    return this.#gathered > 0;
   }
 
   /** Call this only after `next` has returned null. The chunk must not change while its payloads are in use. */

@@ -49,6 +49,8 @@ export class Flow {
   overtaken: Slot = 0;
   overtakenAt = 0;
   overtakenBy = 0;
+  /** When a long message last made progress on the connection. */
+  movedAt = Number.NEGATIVE_INFINITY;
   /** Some proposal was lost, or was not sent because there was no room. */
   isBehind = false;
   /** How many of this turn's proposals there was room for. They are always the first ones. */

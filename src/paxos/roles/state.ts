@@ -130,6 +130,8 @@ export class PaxosState {
   settledFrom: Slot = 0;
   /** At the leader: whether a witness gets values, because too few other voters answer (W2). */
   asksWitness = false;
+  /** If the last promise sent was long: its ballot, and when it was sent or its link last made progress (P7). */
+  longPromise: { readonly ballot: number; readonly movedAt: number } | null = null;
   /** The leader and ballot that were last reported. */
   noticedLeader: ReplicaId = 0;
   noticedBallot = 0;

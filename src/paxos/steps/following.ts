@@ -14,6 +14,7 @@ import type { Outbox } from "../terms/outbox.js";
 import { onVoices } from "./diverging.js";
 import { onWatermark } from "./learning.js";
 import { grantLease, isBarred } from "./leasing.js";
+import { notePromise, promiseInFlightTo } from "./stalls.js";
 import { stopLeading } from "./stepping-down.js";
 import { voidsByHeartbeat } from "./voiding.js";
 
@@ -32,15 +33,11 @@ export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now
     promiseElsewhere(p, now, out);
     p.election.support(now);
   }
+  if (promiseInFlightTo(p, now) === from) return;
   const { chosenUpTo, compactedUpTo, above } = p.learner;
-  for (const part of p.acceptor.promiseParts(
-    m.ballot,
-    m.fromSlot,
-    chosenUpTo,
-    compactedUpTo,
-    above,
-    p.sizes,
-  )) {
+  const parts = p.acceptor.promiseParts(m.ballot, m.fromSlot, chosenUpTo, compactedUpTo, above, p.sizes);
+  notePromise(p, parts, now);
+  for (const part of parts) {
     out.sendAfterSync([from], part);
   }
 }

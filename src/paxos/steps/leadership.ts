@@ -14,6 +14,7 @@ import type {
 } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
 import { withLeaseRequest } from "./leasing.js";
+import { promiseInFlightTo } from "./stalls.js";
 import { stopLeading } from "./stepping-down.js";
 import { emptyAbove, voidHidden } from "./voiding.js";
 import { isWitness } from "./witnessing.js";
@@ -25,7 +26,9 @@ export function onCanvass(p: PaxosState, from: ReplicaId, m: CanvassMessage, now
   const leads = p.isLeading && p.isQuorumConnected(now);
   // A candidate that knows more may have got its vote while this replica was away (E6).
   const mayLead = p.membership.voters.includes(from) || m.chosenUpTo > p.learner.chosenUpTo;
-  const isFree = !p.grant.keepsOut(from, now);
+  // Otherwise a voter whose own promise was short would start a new election before any long one has arrived.
+  const isPromising = ![0, from].includes(promiseInFlightTo(p, now));
+  const isFree = !p.grant.keepsOut(from, now) && !isPromising;
   const willing = isFree && !leads && mayLead && p.election.isWilling(from, now, p.membership);
   const hears = p.election.hearsLeader(now);
   out.send([from], {

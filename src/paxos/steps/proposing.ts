@@ -265,7 +265,11 @@ export function watchProposals(p: PaxosState, now: number, out: Outbox): void {
   }
   const { proposedAt, value, votes } = oldest!;
   const timeout = 4 * p.electionMs + value.length / SLOWEST_BYTES_PER_MS;
-  if (now - proposedAt > timeout && votes.includes(p.self)) giveUpOn(p, oldest!, now, out);
+  if (now - proposedAt <= timeout || !votes.includes(p.self)) return;
+  const isOnItsWay = p.others.some(
+    (peer) => !votes.includes(peer) && now - p.flows.to(peer).movedAt <= timeout,
+  );
+  if (!isOnItsWay) giveUpOn(p, oldest!, now, out);
 }
 
 /**

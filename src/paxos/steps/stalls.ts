@@ -4,6 +4,10 @@
 
 import type { PaxosState } from "../roles/state.js";
 import { type ReplicaId, replicaOf } from "../terms/ballot.js";
+import type { PromiseMessage } from "../terms/message.js";
+
+/** A shorter promise costs little if it is sent twice. */
+const LONG_PROMISE_BYTES = 32 << 10;
 
 export function discountPause(p: PaxosState, ms: number): void {
   p.election.discountPause(ms);
@@ -12,17 +16,39 @@ export function discountPause(p: PaxosState, ms: number): void {
 }
 
 export function discountLongMessage(p: PaxosState, peer: ReplicaId, now: number): void {
-  const { catchUp, election, heartbeats, proposer } = p;
-  // The long message may contain the very values that are missing here.
-  if (catchUp.isBehind(p.learner.chosenUpTo)) catchUp.askAt = Math.max(catchUp.askAt, now + p.heartbeatMs);
+  const { election, heartbeats, proposer } = p;
+  postponeRepeats(p, peer, now);
   if (proposer.phase === "leading") {
     heartbeats.markAlive(peer, now);
   } else if (proposer.phase === "preparing") {
-    // The long message may be the promise we are waiting for. Asking again would only queue another one behind it.
+    // The long message may be the promise we are waiting for.
     proposer.startedAt = now;
-    proposer.preparedAt = now;
-  } else if (peer === replicaOf(p.acceptor.promised)) {
+  } else if (peer === replicaOf(Math.max(p.acceptor.promised, election.leaderBallot))) {
     if (election.hearsLeader(now)) election.hearConnected(now);
     else election.support(now);
   }
+}
+
+/** P7: what is unanswered may be the long message, or wait behind it. A copy would only queue up there too. */
+function postponeRepeats(p: PaxosState, peer: ReplicaId, now: number): void {
+  const { catchUp, forwarding, longPromise } = p;
+  if (peer === catchUp.askedLast) catchUp.askAt = Math.max(catchUp.askAt, now + p.electionMs);
+  if (peer === forwarding.handedVia) forwarding.oldestSince = now;
+  if (longPromise !== null && peer === promiseInFlightTo(p, now))
+    p.longPromise = { ...longPromise, movedAt: now };
+  const flow = p.flows.others.get(peer);
+  if (flow !== undefined) flow.movedAt = now;
+}
+
+/** Call this for the parts of each promise that is sent. */
+export function notePromise(p: PaxosState, parts: readonly PromiseMessage[], now: number): void {
+  let bytes = 0;
+  for (const { accepted } of parts) for (const { value } of accepted) bytes += value.length;
+  p.longPromise = bytes < LONG_PROMISE_BYTES ? null : { ballot: p.acceptor.promised, movedAt: now };
+}
+
+/** The candidate to which this replica's latest promise is still travelling, because it is long; 0 if there is none. */
+export function promiseInFlightTo({ longPromise, acceptor, electionMs }: PaxosState, now: number): ReplicaId {
+  const isInFlight = longPromise?.ballot === acceptor.promised && now < longPromise.movedAt + electionMs / 2;
+  return isInFlight ? replicaOf(acceptor.promised) : 0;
 }

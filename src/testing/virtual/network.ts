@@ -262,7 +262,11 @@ export class SimNetwork {
     for (const peer of this.#ids) {
       if (peer === replica) continue;
       if (this.#unlink(replica, peer)) {
-        this.#queue.after(this.#between([0.2, 3]), () => this.#tellDown(peer, replica));
+        this.#queue.after(this.#between([0.2, 3]), () => {
+          this.#tellDown(peer, replica);
+          const station = this.#stations.get(peer);
+          if (station?.life.enters() && this.#isOpen(peer, replica)) station.handlers.onHangUp?.(replica);
+        });
         continue;
       }
       // A peer that is trying to connect again finds out when it gives up, even if a new process has started.
@@ -446,7 +450,7 @@ export class SimNetwork {
     let at = this.#queue.now;
     if (bytesPerMs === Number.POSITIVE_INFINITY && this.processorBytesPerMs === Number.POSITIVE_INFINITY)
       return at;
-    const bytes = sizeOf(message);
+    const bytes = wireBytesOf(message);
     at = Math.max(at, this.#freeAt[index]!) + bytes / bytesPerMs;
     this.#freeAt[index] = at;
     if (this.processorBytesPerMs === Number.POSITIVE_INFINITY) return at;
@@ -479,7 +483,7 @@ function areAcquainted(left: Station, right: Station): boolean {
   return [knows(left, right), knows(right, left)].every(Boolean);
 }
 
-function sizeOf(message: PeerMessage): number {
+export function wireBytesOf(message: PeerMessage): number {
   switch (message.kind) {
     case "accept":
       return message.values.reduce((sum, { length }) => sum + length, REST_BYTES);
@@ -491,6 +495,10 @@ function sizeOf(message: PeerMessage): number {
       return message.commands.reduce((sum, { payload }) => sum + payload.length, REST_BYTES);
     case "snapshotChunk":
       return message.data.length + REST_BYTES;
+    case "question":
+    case "answer":
+    case "bundle":
+      return message.bytes.length + REST_BYTES;
     default:
       return REST_BYTES;
   }

@@ -110,6 +110,10 @@ export class CoreWatch implements Core {
   get chosenUpTo(): Slot {
     return this.paxos.chosenUpTo;
   }
+
+  get heardUpTo(): Slot {
+    return this.paxos.heardUpTo;
+  }
   get memberships(): Memberships {
     return this.paxos.memberships;
   }

@@ -29,6 +29,8 @@ const ROUTES: Readonly<Record<string, Route>> = {
     type: TEXT,
     async body({ database }) {
       await database.ready({ signal: AbortSignal.timeout(READY_WAIT_MS) });
+      const { waitsForUpgrade, alarms } = database.status();
+      if (waitsForUpgrade) throw new Error(alarms.join("\n") || "the upgrade waits for a replica");
       return "ready\n";
     },
   },

@@ -106,7 +106,7 @@ export class Connection {
     const text = signal.aborted ? "interrupted" : `no answer from the database (${messageOf(error)})`;
     if (!statements.some(({ sql }) => this.#mayCommit(sql))) return new ShellError(text);
     return new ShellError(
-      `${text}; it may have been committed, so read before you repeat it`,
+      `${text}; it may have been committed, or may still be, so it is safe to repeat only with a unique key`,
       "OUTCOME_UNKNOWN",
     );
   }

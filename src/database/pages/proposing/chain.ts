@@ -8,7 +8,7 @@ import type { Changes } from "../changes/overlay.js";
 import { type PageReplica, storeOf } from "../machine.js";
 import type { PageState } from "../state/page-state.js";
 import { RecentIds } from "../state/recent-ids.js";
-import { abort, commit, type Outcome, type Proposal } from "./commit.js";
+import { abort, type Outcome, type Proposal } from "./commit.js";
 
 const MOST_LINKS = 32;
 const MOST_BYTES = 256 << 10;
@@ -28,6 +28,7 @@ function bytesOf(links: readonly Link[]): number {
 
 export class Chain {
   readonly #replica: PageReplica;
+  readonly #commit: (proposal: Proposal) => Promise<Outcome>;
   /** Each is on top of the one before. The first ones may have been applied. Only a writer's turn changes them. */
   #links: readonly Link[] = [];
   /** Links that are not expected to be applied any more. Nothing runs on top of them. */
@@ -40,7 +41,8 @@ export class Chain {
   readonly #held: (() => void)[] = [];
   #holdTimer: unknown;
 
-  constructor(replica: PageReplica) {
+  constructor(replica: PageReplica, commit: (proposal: Proposal) => Promise<Outcome>) {
+    this.#commit = commit;
     this.#replica = replica;
   }
 
@@ -106,7 +108,7 @@ export class Chain {
 
   async #propose(ahead: readonly Link[], proposal: Proposal): Promise<Outcome> {
     if (ahead.some(({ id }) => this.#lost.has(id))) return { kind: "skipped" };
-    const outcome = await commit(this.#replica, proposal);
+    const outcome = await this.#commit(proposal);
     if (outcome.kind !== "applied" && outcome.kind !== "skipped") this.#lose(proposal.id);
     return outcome;
   }

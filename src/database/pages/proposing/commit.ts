@@ -114,7 +114,7 @@ async function stage(
   }
 }
 
-async function propose(replica: PageReplica, entry: Entry, signal?: CancelSignal): Promise<boolean> {
+export async function propose(replica: PageReplica, entry: Entry, signal?: CancelSignal): Promise<boolean> {
   const deadline = replica.clock.now() + PATIENCE_MS;
   for (;;) {
     if (signal?.aborted) throw signal.reason;

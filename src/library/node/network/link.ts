@@ -16,7 +16,9 @@ import {
 import { encodeBare, encodeRefusal, type Hello } from "../../wire/handshake.js";
 import { memoryOf } from "../../wire/message-codec.js";
 
-/** Maximum size of a write, and so the resolution with which progress on a slow connection is noticed. */
+/** While frames arrive in parts, that is reported at this interval. */
+const PROGRESS_MS = 25;
+/** Maximum size of a write. */
 const WRITE_BYTES = 256 * 1024;
 /** Frames of at least this length are written without copying; shorter ones are copied together. */
 const LONG_FRAME_BYTES = 64 * 1024;
@@ -36,8 +38,10 @@ export interface LinkEvents {
    * orderly close.
    */
   onClosed(link: Link, code: string): void;
-  /** Part of a long frame has been sent or received, so frames behind it may be delayed. */
-  onCarrying(link: Link): void;
+  /** The system has taken a part of a long frame. It buffers megabytes, so this says little about a slow link. */
+  onSending(link: Link): void;
+  /** Frames are arriving in parts, so those behind them are delayed. */
+  onReceiving(link: Link): void;
   /** The other side has answered a ping after this many milliseconds. */
   onRoundTrip(link: Link, ms: number): void;
   /** The socket is closed. Called for every link, even if it was dropped. */
@@ -77,8 +81,8 @@ export class Link {
   #pumpPlanned = false;
   #writing = false;
   #progressAt = 0;
-  /** Bytes received since the last complete frame, or since they were last reported. */
-  #partial = 0;
+  /** Since when every read has ended within a frame, or when that was last reported. Null between frames. */
+  #receivingSince: number | null = null;
   /** Whether anything was received since the last tick. */
   #heard = false;
   #silentTicks = 0;
@@ -195,7 +199,7 @@ export class Link {
       this.#writing = false;
       this.#queued -= cost;
       this.#progressAt = performance.now();
-      if (cost === 0 && !this.#dropped) this.#events.onCarrying(this);
+      if (cost === 0 && !this.#dropped) this.#events.onSending(this);
       this.#pump();
     });
   }
@@ -229,11 +233,9 @@ export class Link {
     this.#heard = true;
     // A plain Uint8Array, because the core receives parts of it and does not know Buffer.
     this.#parser.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
-    this.#partial += chunk.length;
     while (!this.#dropped) {
       const payload = this.#parser.next();
       if (payload === null) break;
-      this.#partial = 0;
       this.#events.onPayload(this, payload);
     }
     if (this.#dropped) return;
@@ -241,10 +243,21 @@ export class Link {
     if (fault !== null) {
       if (this.hello === null && beginsWithTls(chunk)) this.#events.onTls(this);
       else this.#events.onBadFrame(this, fault);
-    } else if (this.#partial >= WRITE_BYTES) {
-      this.#partial = 0;
-      this.#events.onCarrying(this);
-    }
+    } else if (this.#parser.isWithinFrame) this.#noteReceiving();
+    else this.#receivingSince = null;
+  }
+
+  #noteReceiving(): void {
+    const now = performance.now();
+    this.#receivingSince ??= now;
+    if (now < this.#receivingSince + PROGRESS_MS) return;
+    this.#receivingSince = now;
+    this.#events.onReceiving(this);
+  }
+
+  /** The other side says that bytes are arriving, so the link is not stuck, even if no write has ended for long. */
+  progressed(): void {
+    this.#progressAt = performance.now();
   }
 
   /** Whether there are bytes to send, but none could be written for `stallMs`. */

@@ -10,6 +10,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { TcpLab } from "../../../../test/support/tcp-lab.js";
 import { until } from "../../../../test/support/until.js";
+import { SINCE } from "../../../base/protocol-versions.js";
 import { numbered, startRecorder } from "../../replica/network-contract.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
 import { decodeNumber, encodeBare } from "../../wire/handshake.js";
@@ -278,15 +279,30 @@ test("traffic and lost messages are counted for each member, over all its links"
   assert.ok(of(2).sentBytes > sentBytes && of(2).receivedBytes > receivedBytes);
 });
 
-test("both sides are told while a long message is in transit, but not for a short one", async () => {
-  lab = await TcpLab.open({}, [1, 2]);
-  const one = await startRecorder(lab, 1);
-  const two = await startRecorder(lab, 2);
-  await lab.until("they are connected", () => one.isUp(2) && two.isUp(1));
-  one.network.send([2], { kind: "genesis", bytes: new Uint8Array(100_000) });
-  await lab.until("the short one arrives", () => two.messages.length === 1);
-  assert.deepEqual([...one.carried, ...two.carried], []);
-  one.network.send([2], { kind: "genesis", bytes: new Uint8Array(8_000_000) });
-  await lab.until("the long one arrives", () => two.messages.length === 2);
-  assert.deepEqual([...one.carried, ...two.carried], [2, 1]);
+for (const knownVersion of [SINCE.progressReports, SINCE.progressReports - 1]) {
+  const isTold = knownVersion >= SINCE.progressReports;
+  test(`the receiver of a slow message ${isTold ? "tells its sender" : "sends an older release no report"}`, async () => {
+    lab = await TcpLab.open({}, [1, 2]);
+    const one = await startRecorder(lab, 1, { knownVersion });
+    const two = await startRecorder(lab, 2, { knownVersion });
+    await lab.until("they are connected", () => one.isUp(2) && two.isUp(1));
+    lab.delayMs = 60;
+    // Each fits into one write, which the system takes at once.
+    const message = { kind: "genesis", bytes: new Uint8Array(200_000) } as const;
+    for (let i = 0; i < 5; i += 1) one.network.send([2], message);
+    await lab.until("they arrive", () => two.messages.length === 5);
+    two.network.send([1], { kind: "genesis", bytes: new Uint8Array(1) });
+    await lab.until("the reply arrives", () => one.messages.length === 1);
+    assert.deepEqual([two.carried.has(1), one.carried.has(2)], [true, isTold]);
+    assert.equal(lab.counters.badFrames, 0);
+  });
+}
+
+test("a peer whose connection closes has hung up, but not one that is silent", async () => {
+  lab = await TcpLab.open({ silenceMs: 1000 });
+  const one = await lab.startOne();
+  (await lab.linked(2)).socket.destroy();
+  await lab.linked(3);
+  await lab.until("the silence is noticed", () => one.faults.some(({ peer }) => peer === 3));
+  assert.deepEqual([...one.hungUp], [2]);
 });

@@ -4,6 +4,7 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
+import { SINCE } from "../../../base/protocol-versions.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { clearInterval, performance, setInterval, type Timer } from "../../../runtime/timers.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
@@ -46,6 +47,8 @@ const PASSING_CODES = new Set([
   "ENETDOWN",
   "EBADFRAME",
 ]);
+/** How a connection ends that the other side has closed. */
+const HANG_UP_CODES = new Set(["", "ECONNRESET", "EPIPE"]);
 
 export class TcpNetwork implements Network {
   readonly #options: TcpNetworkOptions & { readonly stallMs: number; readonly silenceMs: number };
@@ -78,12 +81,21 @@ export class TcpNetwork implements Network {
       onBadFrame: (link, fault) => this.#onBadFrame(link, `${fault} frame`),
       onTls: (link) => this.#onTls(link),
       onClosed: (link, code) => this.#onClosed(link, code),
-      onCarrying: (link) => {
-        if (this.#peers.get(link.peer)?.link === link) this.#reception.handlers.onCarrying(link.peer);
+      onSending: (link) => {
+        if (this.#isMain(link) && !knowsProgressReports(link)) this.#reception.handlers.onCarrying(link.peer);
+      },
+      onReceiving: (link) => {
+        if (!this.#isMain(link)) return;
+        if (knowsProgressReports(link)) link.tell(encodeBare(FRAME_KINDS.progress));
+        this.#reception.handlers.onCarrying(link.peer);
       },
       onRoundTrip: (link, ms) => this.#traffic.roundTrip(link, ms),
       onGone: (link) => this.#onGone(link),
     };
+  }
+
+  #isMain(link: Link): boolean {
+    return this.#peers.get(link.peer)?.link === link;
   }
 
   /** The address on which it listens, with the actual port if 0 was requested. Only available after `start`. */
@@ -286,8 +298,13 @@ export class TcpNetwork implements Network {
     if (!link.isMutual) this.#noteRun(link);
     if (kind === FRAME_KINDS.message) this.#reception.onMessage(link, peer.id, payload);
     else if (kind === FRAME_KINDS.sighting) this.#onSighting(link, payload);
-    else if (kind === FRAME_KINDS.goodbye) peer.onGoodbye(link);
-    else if (kind === FRAME_KINDS.ping) link.tell(encodeBare(FRAME_KINDS.pong));
+    else if (kind === FRAME_KINDS.goodbye) {
+      peer.onGoodbye(link);
+      this.#reception.handlers.onHangUp?.(peer.id);
+    } else if (kind === FRAME_KINDS.progress) {
+      link.progressed();
+      this.#reception.handlers.onCarrying(peer.id);
+    } else if (kind === FRAME_KINDS.ping) link.tell(encodeBare(FRAME_KINDS.pong));
     else if (kind === FRAME_KINDS.pong) link.ponged();
     else if (kind !== FRAME_KINDS.take) this.#onBadFrame(link, "misplaced frame");
     // A `take` may arrive late, when the link that it refers to has already closed.
@@ -398,7 +415,12 @@ export class TcpNetwork implements Network {
       const text = say`${replicaOf(dialled)} cannot be reached at ${hostPortText({ host, port })} (${code}): ${question}`;
       this.#tell(dialled, text);
     }
-    this.#peers.get(link.peer || dialled)?.onClosed(link);
+    const peer = this.#peers.get(link.peer || dialled);
+    if (peer === undefined) return;
+    const hasHungUp =
+      peer.link === null ? code === "ECONNREFUSED" : peer.link === link && HANG_UP_CODES.has(code);
+    peer.onClosed(link);
+    if (hasHungUp) this.#reception.handlers.onHangUp?.(peer.id);
   }
 
   setPeers(peers: ReadonlyMap<ReplicaId, string>, areSettings?: boolean): void {
@@ -471,6 +493,10 @@ export class TcpNetwork implements Network {
       });
     }
   }
+}
+
+function knowsProgressReports({ hello }: Link): boolean {
+  return hello !== null && hello.knownVersion >= SINCE.progressReports;
 }
 
 function addressOf(replica: ReplicaId, text: string): HostPort {

@@ -31,7 +31,7 @@ export class CommandTooLarge extends Error {
 
 /**
  * The command may have been executed, or may still be: the wait for its result ended because of a timeout, an abort or
- * a stop. Read the state before you retry.
+ * a stop. A read that misses it does not rule it out, so retry only with `once`, or an id or a condition of your own.
  */
 export class OutcomeUnknown extends Error {
   override readonly name = "OutcomeUnknown";

@@ -28,7 +28,7 @@ interface PendingRead<Query, Answer> {
 
 export class Reads<Query, Answer> {
   readonly #query: (query: Query, signal: CancelSignal | undefined) => Answer | Promise<Answer>;
-  readonly #timeoutMs: number;
+  readonly timeoutMs: number;
   readonly #onWork: () => void;
   /** As that of `Proposals`. */
   readonly #explain: () => string;
@@ -51,7 +51,7 @@ export class Reads<Query, Answer> {
     explain: () => string = () => "",
   ) {
     this.#query = query;
-    this.#timeoutMs = timeoutMs;
+    this.timeoutMs = timeoutMs;
     this.#onWork = onWork;
     this.#explain = explain;
     this.#waiting = [];
@@ -93,7 +93,7 @@ export class Reads<Query, Answer> {
       reject(new Overloaded(`${WINDOW} reads wait already: try again later`));
       return;
     }
-    const deadline = now + this.#timeoutMs;
+    const deadline = now + this.timeoutMs;
     const read = { id: 0, isDone: false, deadline, wish, signal, reject, onAbort: null };
     if (signal) this.#endOnAbort(read, signal);
     this.#queued.push(read);
@@ -148,14 +148,14 @@ export class Reads<Query, Answer> {
   }
 
   #noteFresh(reads: readonly PendingRead<Query, Answer>[], slot: Slot): void {
-    this.#freshAt = Math.max(this.#freshAt, reads.at(-1)!.deadline - this.#timeoutMs);
+    this.#freshAt = Math.max(this.#freshAt, reads.at(-1)!.deadline - this.timeoutMs);
     this.#freshSlot = Math.max(this.#freshSlot, slot);
   }
 
   /** Gives up what has waited too long; a question is given up with the last of its reads. */
   elapse(now: number): void {
     if (this.deadline > now) return;
-    const text = `no quorum confirmed the read within ${this.#timeoutMs} ms${this.#explain()}`;
+    const text = `no quorum confirmed the read within ${this.timeoutMs} ms${this.#explain()}`;
     const error = new Unavailable(text);
     for (const read of this.#queued) if (read.deadline <= now) this.#fail(read, error);
     this.#queued = this.#queued.filter(({ isDone }) => !isDone);

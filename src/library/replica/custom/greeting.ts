@@ -121,6 +121,7 @@ export class GreetingNetwork implements Network, NetworkEvents {
     if (peer === undefined) return;
     peer.isConnected = false;
     this.#reset(peer);
+    this.#reception!.handlers.onHangUp?.(id);
   }
 
   received(from: number, bytes: Uint8Array): void {

@@ -106,6 +106,7 @@ export class DiscoveringNetwork implements Network {
         this.#linked.delete(peer);
         handlers.onLinkDown(peer);
       },
+      onHangUp: (peer) => handlers.onHangUp?.(peer),
       onCarrying: (peer) => handlers.onCarrying(peer),
       onMessage: (from, message) => handlers.onMessage(from, message),
       onFault: (fault) => handlers.onFault(fault),

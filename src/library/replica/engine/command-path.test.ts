@@ -25,6 +25,7 @@ function fixture(step: Step, isProposing = true) {
     isProposing,
     isHolding: false,
     chosenUpTo: 0,
+    heardUpTo: 0,
     promised: 0,
     memberships: new Memberships(majorityOf([1]), 1),
     syncedUpTo: () => 0,

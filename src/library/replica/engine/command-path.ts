@@ -34,6 +34,7 @@ export interface Core {
   readonly isLeading: boolean;
   readonly isProposing: boolean;
   readonly chosenUpTo: Slot;
+  readonly heardUpTo: Slot;
   readonly promised: Ballot;
   readonly isHolding: boolean;
   readonly memberships: Memberships;

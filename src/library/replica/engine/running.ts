@@ -6,19 +6,22 @@ import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
-import { holdersOf } from "../../../paxos/terms/membership.js";
+import { holdersOf, spareVoters } from "../../../paxos/terms/membership.js";
 import type { Message } from "../../../paxos/terms/message.js";
 import type { Notice } from "../../../paxos/terms/outbox.js";
-import { fault, replicasOf, type Sentence, say, type Words, worded } from "../../faults/sentence.js";
+import { fault, REPLICA, replicasOf, type Sentence, say, type Words, worded } from "../../faults/sentence.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
+import { Congestion, type CongestionPorts } from "../health/congestion.js";
 import { Divergence } from "../health/divergence.js";
 import { admitted } from "../health/growth.js";
 import { KeptState } from "../health/kept-state.js";
 import { KnownPast } from "../health/known-past.js";
+import { Lag } from "../health/lag.js";
 import { Standstill } from "../health/standstill.js";
 import { PreferredLeader } from "../leadership/preferred-leader.js";
+import { SlowLeader } from "../leadership/slow-leader.js";
 import { type LocalReplica, MembershipReconciler } from "../members/member-path.js";
 import { quorumsOf } from "../members/quorum-status.js";
 import { decodeRequest, encodeAnswer } from "../members/requests.js";
@@ -56,6 +59,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #standstill: Standstill;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
+  readonly #slowLeader: SlowLeader;
+  readonly congestion: Congestion;
+  readonly lag: Lag;
   readonly upgrade: UpgradeGate;
   readonly reconciler: MembershipReconciler;
   readonly preferred: PreferredLeader;
@@ -87,6 +93,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.#firstRoster = firstRoster(this.genesis);
     this.#core = makeCore(joined);
     this.#standstill = this.#makeStandstill();
+    this.lag = this.#makeLag();
     this.upgrade = this.#makeUpgradeGate();
     this.#path = this.#makePath();
     this.#followExecution();
@@ -105,6 +112,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.reconciler = this.#makeReconciler();
     this.#connectReconciler();
     this.preferred = this.#makePreferredLeader();
+    this.congestion = new Congestion(this.#links);
+    this.#slowLeader = this.#makeSlowLeader();
     this.time = this.#makeTimekeeper();
     this.#version = opened.version();
     this.#followRoster();
@@ -142,6 +151,24 @@ export class Running<C, R, Q, A> implements Phase<C> {
     });
   }
 
+  #makeLag(): Lag {
+    const { options, events, reads } = this.#joined.context;
+    return new Lag({
+      requestTimeoutMs: reads.timeoutMs,
+      now: () => options.clock.now(),
+      onCaughtUp: () => events.onWell(say`this ${REPLICA} has caught up`),
+    });
+  }
+
+  #followLag(): void {
+    // Without a leader, it cannot tell what it lacks.
+    if (this.isWitness || this.leader === 0) return;
+    const { executor, committer, space } = this.#joined.opened;
+    // While it waits for a save, it could not execute the next slot either. On a full disk, calls are told so at once.
+    const isPaused = committer.isBehind && !space.isFull;
+    this.lag.follow(executor.appliedUpTo, this.#core.heardUpTo + Number(isPaused));
+  }
+
   #makeUpgradeGate(): UpgradeGate {
     const { context, opened, peers } = this.#joined;
     const { options, events } = context;
@@ -172,6 +199,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onNotice: (notice) => this.#onNotice(notice),
       onStep: () => {
         this.#standstill.check();
+        this.#followLag();
         this.#recall.follow(this.#core.chosenUpTo);
         if (executor.digestAtRest()) clock.soon(() => this.#path.execute());
         timer.rearm();
@@ -393,6 +421,29 @@ export class Running<C, R, Q, A> implements Phase<C> {
     });
   }
 
+  get #links(): CongestionPorts {
+    const { context, peers } = this.#joined;
+    const { id, clock } = context.options;
+    return {
+      now: () => clock.now(),
+      linked: () => peers.linked,
+      isQuorumWith: (others) => spareVoters(this.#core.memberships.newest.membership, [id, ...others]) >= 0,
+    };
+  }
+
+  #makeSlowLeader(): SlowLeader {
+    const { options, questions, events } = this.#joined.context;
+    const mayLead = (): boolean => holdersOf(this.#core.memberships.newest.membership).includes(options.id);
+    return new SlowLeader(this, {
+      ...this.#links,
+      self: options.id,
+      questions,
+      congestion: this.congestion,
+      isFit: () => mayLead() && this.#isFitToLead && this.wantsToLead() && this.lag.reason === null,
+      onBroken: (error) => events.onBroken(error),
+    });
+  }
+
   #makeTimekeeper(): Timekeeper {
     const { context, opened, peers } = this.#joined;
     const { options, questions, events, proposals } = context;
@@ -449,7 +500,12 @@ export class Running<C, R, Q, A> implements Phase<C> {
           this.upgrade.changed();
           tunnel?.onLink(event.peer, event.kind === "linkUp");
           clock.soon(() => this.time.onPeersChanged());
-        } else if (event.kind === "carrying") tunnel?.onCarrying(event.peer);
+        } else if (event.kind === "carrying") {
+          tunnel?.onCarrying(event.peer);
+          this.#transfer.onCarrying(event.peer);
+          this.congestion.onCarrying(event.peer);
+          this.#slowLeader.onCarrying(event.peer);
+        }
         const left = admitted(event, { machine, space, wal, core: this.#core });
         if (left !== null) this.#path.post(left);
       },
@@ -613,8 +669,13 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   explain(): string {
     const { peers } = this.#joined;
-    const { reason } = this.upgrade;
+    const reason = this.upgrade.reason ?? this.lagReason;
     return reason === null ? peers.explain(this.leader) : worded(say`: ${reason}`, peers.wording);
+  }
+
+  /** Null unless this replica is far behind its leader. */
+  get lagReason(): Words | null {
+    return this.leader === 0 ? null : this.lag.reason;
   }
 
   get incarnation(): number {
@@ -721,6 +782,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       ...(lease !== undefined && { leaderLease: { ...lease, isHeld } }),
       isServing: this.#fence === null && this.#joined.unsoundReason === null && !this.isWitness,
       ...(core.waitsToVote(now) && { waitsToVote: true }),
+      ...(this.upgrade.reason !== null && { waitsForUpgrade: true }),
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,
       toleratedFailures: Math.max(0, this.#joined.peers.toleratedFailures),

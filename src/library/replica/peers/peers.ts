@@ -338,6 +338,10 @@ export class Peers implements NetworkHandlers {
     this.#options.events.onLinks();
   }
 
+  onHangUp(peer: ReplicaId): void {
+    if (!this.#isStopped) this.#options.events.onHangUp?.(peer);
+  }
+
   onCarrying(peer: ReplicaId): void {
     if (this.#isStopped || !this.#listensTo(peer)) return;
     this.#participant?.post({ kind: "carrying", peer });

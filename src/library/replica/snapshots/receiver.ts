@@ -287,6 +287,11 @@ export class SnapshotReceiver {
     this.#ports.send([from], { kind: "snapshotRequest", ...info, offset: info.bytes });
   }
 
+  /** The piece may be what the link to `peer` is carrying, or wait behind that. */
+  onCarrying(peer: ReplicaId): void {
+    if (this.#fetch?.from === peer) this.#fetch.askedAt = this.#ports.now();
+  }
+
   /** Requests the next piece again if it does not come. */
   elapse(now: number): void {
     const fetch = this.#fetch;

@@ -254,6 +254,10 @@ export class StateTransfer<C, R, Q, A> {
     this.#receiver.giveUp();
   }
 
+  onCarrying(peer: ReplicaId): void {
+    this.#receiver.onCarrying(peer);
+  }
+
   /** Whether a snapshot is on its way, and comes. */
   get isFetching(): boolean {
     return this.#receiver.isFetching;

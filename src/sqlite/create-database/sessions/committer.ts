@@ -8,11 +8,17 @@ import type { Access } from "./access.js";
 import { membersWithOtherSqlite, tryOnOtherVersions } from "./mixed-versions.js";
 import { checkRoom } from "./room.js";
 
+/**
+ * A migration blocks this process, which the others cannot tell from a machine that has lost its power. So a
+ * reservation lasts as long as their writers can wait it out: this share of the busy timeout.
+ */
+const RESERVED_SHARE = 0.8;
+
 export class Committer extends WriteGate {
   readonly #access: Access;
 
   constructor(access: Access, timeoutMs: number) {
-    super(access, timeoutMs);
+    super(access, timeoutMs, RESERVED_SHARE * timeoutMs);
     this.#access = access;
   }
 

@@ -1,7 +1,6 @@
 // To apply an entry without foreign keys, each replica copies its database, and stops if it lacks the space.
 // Rule: such an entry is proposed only if all replicas that answer have the room.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { allKnow } from "../../../base/protocol-versions.js";
 import { isBusy } from "../../../library/for-products/errors.js";
 import { SqlError } from "../../shared/queries/sql-error.js";
 import { SqlTopic } from "../../shared/writers/topics.js";
@@ -19,7 +18,6 @@ export function answerAboutRoom(replica: DatabaseReplica): void {
 
 /** Rejects with `SQLITE_FULL` if a replica has fewer `bytes`. */
 export async function checkRoom(replica: DatabaseReplica, bytes: number): Promise<void> {
-  if (!allKnow(replica.roster, "guardedMigrations")) return;
   const check = async (member: number): Promise<void> => {
     const missing = bytes - (await roomOf(replica, member));
     if (missing <= 0) return;

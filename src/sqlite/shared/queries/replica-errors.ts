@@ -18,7 +18,7 @@ export function sqlErrorOf(error: unknown): SqlError {
   if (error instanceof OutcomeUnknown)
     return new SqlError(
       error.code,
-      `the transaction may or may not be committed, so read before you repeat it: ${message}`,
+      `the transaction may or may not be committed, so it is safe to repeat only with a unique key: ${message}`,
     );
   if (error instanceof Unavailable || error instanceof Overloaded) return busy(message);
   if (error instanceof NoSpace || isNoSpace(error)) return new SqlError("SQLITE_FULL", message);

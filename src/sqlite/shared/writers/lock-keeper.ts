@@ -7,7 +7,7 @@ import { Reservation } from "./reservation.js";
 import type { SomeReplica } from "./some-replica.js";
 import { SqlTopic } from "./topics.js";
 
-/** `keepWanted` is `keep` from a holder that already knows that others wait. */
+/** `keepWanted` is `keep` from a holder that already knows that others wait. `release` also ends a wait. */
 export const Wish = { acquire: 0, keep: 1, keepWanted: 2, release: 3 } as const;
 export const Answer = { held: 0, wanted: 1, lost: 2 } as const;
 export type Wish = (typeof Wish)[keyof typeof Wish];
@@ -30,6 +30,8 @@ const ANSWER_MS = 250;
 const GRACE_MS = 100;
 /** A replica that has written so recently will probably ask again, so it does not pay to keep the lock while idle. */
 const CONTENDED_MS = 10;
+/** While only stragglers wait, their links are checked at this interval. */
+const RECHECK_MS = 50;
 
 export function encodeLockRequest({ from, wish, number, leaseMs, handover }: LockRequest): Uint8Array {
   const writer = ByteWriter.forShort();
@@ -65,6 +67,25 @@ export class LockKeeper {
     this.#reservation = new Reservation(replica, () => this.#review());
     replica.waiters.observe(() => this.#followTerm());
     replica.answerQuestions(async (question) => this.#answer(question), SqlTopic.writeLock);
+    replica.onHangUp = (peer) => this.#forget(peer);
+  }
+
+  /** Its process has probably ended. If only its connection has, a holder gets the time to claim the lock again. */
+  #forget(peer: number): void {
+    const now = this.#replica.clock.now();
+    this.#dismissWaiter(peer);
+    if (this.#holder?.from === peer) {
+      answer(this.#holder, Answer.held);
+      this.#holder = null;
+      this.#graceUntil = now + GRACE_MS;
+    }
+    this.#reservation.endFor(peer);
+    this.#review();
+  }
+
+  #dismissWaiter(id: number): void {
+    answer(this.#waiting.get(id) ?? null, Answer.lost);
+    this.#waiting.delete(id);
   }
 
   #followTerm(): void {
@@ -112,6 +133,8 @@ export class LockKeeper {
       this.#holder = null;
       this.#release = asker.handover === undefined ? null : asker;
     }
+    if (wish === Wish.release && asker.number > (this.#waiting.get(from)?.number ?? 0))
+      this.#dismissWaiter(from);
     if (wish === Wish.acquire && !isHolder) {
       // It keeps its place if its earlier request has timed out.
       answer(this.#waiting.get(from) ?? null, Answer.lost);
@@ -126,7 +149,7 @@ export class LockKeeper {
     if (this.#holder !== null && now >= dueTimeOf(this.#holder) && this.#holder.tell === null)
       this.#holder = null;
     const { owner } = this.#reservation;
-    const next = owner === 0 ? this.#waiting.values().next().value : this.#waiting.get(owner);
+    const next = owner === 0 ? this.#nextInLine() : this.#waiting.get(owner);
     if (this.#holder === null && next !== undefined && now >= this.#graceUntil) {
       this.#waiting.delete(next.from);
       this.#holder = { ...next, askedAt: now };
@@ -135,7 +158,7 @@ export class LockKeeper {
     const release = this.#release;
     const isContended =
       release !== null && release.from !== holder?.from && now < release.askedAt + CONTENDED_MS;
-    const isWanted = this.#waiting.size > 0 || isContended;
+    const isWanted = this.#nextInLine() !== undefined || isContended;
     if (holder !== null) {
       const hasNews = holder.wish === Wish.acquire || (holder.wish === Wish.keep && isWanted);
       if (hasNews || now >= dueTimeOf(holder))
@@ -145,6 +168,14 @@ export class LockKeeper {
     clock.cancel(this.#timer);
     if (holder !== null || next !== undefined)
       this.#timer = clock.at(holder === null ? this.#graceUntil : dueTimeOf(holder), () => this.#review());
+    else if (owner === 0 && this.#waiting.size > 0)
+      this.#timer = clock.at(now + RECHECK_MS, () => this.#review());
+  }
+
+  /** A grant would wait on a congested link, and so would all writers. That link drains when the others pause. */
+  #nextInLine(): Asker | undefined {
+    for (const asker of this.#waiting.values()) if (!this.#replica.isStraggler(asker.from)) return asker;
+    return undefined;
   }
 }
 

@@ -42,9 +42,14 @@ export class Reservation {
       const reader = new ByteReader(question);
       const from = reader.varint();
       const ms = reader.varint();
-      if (ms > 0 || from === this.owner) this.#keepFor(from, ms);
+      if (ms > 0) this.#keepFor(from, ms);
+      else this.endFor(from);
       return new Uint8Array(0);
     }, SqlTopic.reservation);
+  }
+
+  endFor(owner: number): void {
+    if (owner === this.owner) this.#keepFor(owner, 0);
   }
 
   #keepFor(owner: number, ms: number): void {

@@ -61,10 +61,11 @@ export class WriteGate {
   /** It settles when all exclusive work requested so far has ended. New work waits for it, unless it is nested. */
   #lastExclusive: Promise<unknown> = Promise.resolve();
 
-  constructor(access: GateAccess, timeoutMs: number) {
+  /** During a migration, this process may be silent for `reservedMs` without losing the lock. */
+  constructor(access: GateAccess, timeoutMs: number, reservedMs: number) {
     this.#access = access;
     this.#timeoutMs = timeoutMs;
-    this.lock = new WriteLock(access.replica, timeoutMs, access.chain);
+    this.lock = new WriteLock(access.replica, reservedMs, access.chain);
   }
 
   get isExclusive(): boolean {
@@ -97,6 +98,7 @@ export class WriteGate {
     const catchUp = (): Promise<void> => this.refreshing(this.#access.catchUp());
     if (this.#caughtUpGrant !== grants) await (this.#access.chain?.join(catchUp) ?? catchUp());
     this.#caughtUpGrant = grants;
+    if (!lock.isHeld) return this.untilReady(deadline);
     if (this.#exclusion !== null) await lock.reserve();
     return true;
   }

@@ -1,9 +1,9 @@
 // A replica's side of the write lock. It keeps the lock until another replica wants it, so a lone writer asks once.
+// Rule: only a replica that can write now has the lock or waits for it. One that is behind first catches up without it.
 
-import { allKnow } from "../../../base/protocol-versions.js";
 import { inTime } from "../../../base/wait.js";
 import { isBusy } from "../../../library/for-products/errors.js";
-import { waitUntil } from "../../../library/for-products/replicas.js";
+import { pause, waitUntil } from "../../../library/for-products/replicas.js";
 import { Answer, encodeLockRequest, Wish } from "./lock-keeper.js";
 import { announceReservation } from "./reservation.js";
 import type { SomeReplica } from "./some-replica.js";
@@ -18,9 +18,13 @@ const SHARE_MS = 40;
 /** The same if the lock takes the commits in flight along, which makes a change of holder much cheaper. */
 const CHAINED_SHARE_MS = 15;
 const RETRY_MS = 20;
-/** A reservation lasts this share of the busy timeout, so that writers outlast a replica that dies with one. */
-const RESERVED_SHARE = 0.8;
-const RENEWAL_MS = 250;
+const RENEWAL_MS = 200;
+/** A replica with more lag does not ask for the lock. */
+const MAX_LAG_TO_ASK_MS = 250;
+/** A holder with more lag gives the lock to those who wait. */
+const MAX_LAG_TO_HOLD_MS = 1000;
+/** The same during a migration, which may be waiting for its own changes to be saved, and fails without the lock. */
+const MAX_LAG_TO_MIGRATE_MS = 5000;
 
 /** What travels with the lock, from one holder to the next. */
 export interface HandedOver {
@@ -53,14 +57,17 @@ export class WriteLock {
   readonly #reservedMs: number;
   /** The reservation was last announced at this time. It is null before that, and once this replica has ended it. */
   #reservedAt: number | null = null;
+  /** It has lagged, or was too slow to renew the lock, and has not caught up promptly since. */
+  #mustCatchUp = false;
+  #isClosed = false;
   /** This replica believes that it has the lock. The leader may have let it expire, so safety never depends on this. */
   isHeld = false;
   /** This counts how often the lock has been granted. Other replicas may have written between two grants. */
   grants = 0;
 
-  constructor(replica: SomeReplica, busyTimeoutMs: number, chain?: HandedOver) {
+  constructor(replica: SomeReplica, reservedMs: number, chain?: HandedOver) {
     this.#chain = chain;
-    this.#reservedMs = RESERVED_SHARE * busyTimeoutMs;
+    this.#reservedMs = reservedMs;
     this.#replica = replica;
   }
 
@@ -91,11 +98,11 @@ export class WriteLock {
     this.#leaseMs = LEASE_MS + LEASE_PER_COST * costMs;
   }
 
-  /** Keeps the lock even if this process is blocked, until it is released or no longer needed. */
+  /** Keeps the lock even if this process is blocked, for `reservedMs` at a time, until it is no longer needed. */
   async reserve(): Promise<void> {
-    const { clock, roster } = this.#replica;
+    const { clock } = this.#replica;
     const isRecent = this.#reservedAt !== null && clock.now() < this.#reservedAt + RENEWAL_MS;
-    if (!this.isHeld || isRecent || !allKnow(roster, "guardedMigrations")) return;
+    if (!this.isHeld || isRecent) return;
     this.#reservedAt = clock.now();
     await announceReservation(this.#replica, this.#reservedMs);
   }
@@ -114,11 +121,23 @@ export class WriteLock {
     this.#onRelease();
   }
 
+  /** Gives up the lock, or the place in its queue, and never asks again. */
+  close(): void {
+    this.#isClosed = true;
+    if (this.#isAsking && !this.isHeld) void this.#ask(Wish.release);
+    this.release();
+  }
+
   async #keepAsking(): Promise<void> {
     const replica = this.#replica;
     this.#isAsking = true;
-    while (replica.isOpen && (this.isHeld || this.#users > 0)) {
+    while (replica.isOpen && !this.#isClosed && (this.isHeld || this.#users > 0)) {
       const { leader } = replica;
+      if (!this.isHeld && (this.#mustCatchUp || !this.#canWriteNow)) {
+        await this.#catchUp();
+        continue;
+      }
+      if (this.#reservedAt !== null) void this.reserve();
       const wish = !this.isHeld ? Wish.acquire : this.#isWanted ? Wish.keepWanted : Wish.keep;
       const answer = await this.#ask(wish);
       // The answer to `keep` may come after a release.
@@ -129,6 +148,33 @@ export class WriteLock {
       await waitUntil(replica, () => replica.leader !== leader, { at: replica.clock.now() + RETRY_MS });
     }
     this.#isAsking = false;
+  }
+
+  get #canWriteNow(): boolean {
+    const { isReadable, isTimeReady, lagMs } = this.#replica;
+    return isReadable && isTimeReady && lagMs <= MAX_LAG_TO_ASK_MS;
+  }
+
+  get #holdsOthersUp(): boolean {
+    const { lagMs, lackOfSpace } = this.#replica;
+    const isMigrating = this.#reservedAt !== null && lackOfSpace === null;
+    return this.#isWanted && lagMs > (isMigrating ? MAX_LAG_TO_MIGRATE_MS : MAX_LAG_TO_HOLD_MS);
+  }
+
+  /** On a congested link, a replica does not even hear how far it is behind. But then this takes long. */
+  async #catchUp(): Promise<void> {
+    const replica = this.#replica;
+    const { clock, revision } = replica;
+    const dueAt = clock.now() + LEASE_MS;
+    try {
+      await replica.catchUp();
+      // While nobody else writes, a slow replica is in nobody's way.
+      this.#mustCatchUp = clock.now() > dueAt && replica.revision !== revision;
+    } catch (error) {
+      if (!isBusy(error)) throw error;
+      this.#mustCatchUp = true;
+    }
+    if (this.#mustCatchUp || !this.#canWriteNow) await pause(replica, RETRY_MS);
   }
 
   /** A lock that others want is mostly passed on within its share, so asking to keep it would only cost messages. */
@@ -144,9 +190,11 @@ export class WriteLock {
     const answer = bytes[0] as Answer;
     const isGrant = !this.isHeld && answer !== Answer.lost;
     if (isGrant) this.#chain?.receive(bytes.subarray(1));
+    this.#mustCatchUp = this.isHeld && answer === Answer.lost;
     this.isHeld = answer !== Answer.lost;
     this.#isWanted = answer === Answer.wanted;
-    if (this.#users === 0 && (this.#isWanted || !this.#wasUsed)) this.release();
+    const isIdle = this.#users === 0 && (this.#isWanted || !this.#wasUsed);
+    if (isIdle || !this.isHeld || this.#isClosed || this.#holdsOthersUp) this.release();
     this.#wasUsed = false;
     if (!isGrant) return;
     this.grants += 1;

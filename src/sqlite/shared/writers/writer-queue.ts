@@ -91,7 +91,7 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
 
   /** Call this before the replica is closed, so that the others need not wait for the lock to expire. */
   releaseLock(): void {
-    this.#gate.lock.release();
+    this.#gate.lock.close();
   }
 
   /** Call this in a turn, before a statement that may block the process for long. */

@@ -1,0 +1,115 @@
+// What a replica in trouble costs the others, in virtual time, and what its own clients can rely on afterwards.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import type { PageCluster } from "../../test/support/page-cluster.js";
+import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
+
+const INSERT = "INSERT INTO t VALUES (1)";
+const COUNT = "SELECT count(*) FROM t";
+
+async function msOfWrite(cluster: PageCluster, { client }: SqlReplica): Promise<number> {
+  const since = cluster.time.now();
+  await client.execute(INSERT);
+  return cluster.time.now() - since;
+}
+
+function beginEndlessMigration({ exclusively }: SqlReplica): Promise<void> {
+  return new Promise((begun) => void exclusively(() => new Promise(() => begun())));
+}
+
+const ENDS = [
+  { end: "is closed", maxMs: 50, act: ({ sessions }: SqlReplica) => sessions.writers.releaseLock() },
+  { end: "is killed", maxMs: 400, act: ({ id }: SqlReplica, cluster: PageCluster) => cluster.kill(id) },
+  {
+    end: "falls silent",
+    maxMs: 2000,
+    act: ({ id }: SqlReplica, cluster: PageCluster) => cluster.isolate(id),
+  },
+];
+
+for (const { end, maxMs, act } of ENDS) {
+  for (const role of ["follower", "leader"]) {
+    test(`lock of the gone: a migrating ${role} that ${end} holds up the others for under ${maxMs} virtual ms`, () =>
+      onCluster(
+        async (follower, leader, cluster) => {
+          const migrator = role === "leader" ? leader : follower;
+          const writer = role === "leader" ? follower : leader;
+          await leader.client.execute("CREATE TABLE t (a)");
+          await beginEndlessMigration(migrator);
+          act(migrator, cluster);
+          assert.ok((await msOfWrite(cluster, writer)) < maxMs);
+          assert.ok((await msOfWrite(cluster, writer)) < 50);
+        },
+        { busyTimeoutMs: 600_000 },
+      ));
+  }
+}
+
+test("lock dead waiter: a replica that is killed while it waits for the lock does not get it", () =>
+  onCluster(async (follower, leader, cluster) => {
+    await leader.client.execute("CREATE TABLE t (a)");
+    await leader.exclusively(async () => {
+      void follower.client.execute(INSERT);
+      await cluster.sleep(100);
+      cluster.kill(follower.id);
+      await cluster.sleep(100);
+    });
+    assert.ok((await msOfWrite(cluster, leader)) < 50);
+  }));
+
+test("lock renewal: a migration keeps the lock while its event loop is blocked for over a second", () =>
+  onCluster(async (follower, leader, cluster) => {
+    let waiting: Promise<unknown> | undefined;
+    await leader.exclusively(async (client) => {
+      await client.execute("CREATE TABLE t (a)");
+      waiting = follower.client.execute(INSERT);
+      await cluster.sleep(3000);
+      const { process } = cluster.life(leader.id);
+      process.isPaused = true;
+      await cluster.sleep(1200);
+      process.resume();
+      assert.deepEqual(await client.rows(COUNT), [[0n]]);
+    });
+    await waiting;
+  }));
+
+test("lock lagging holder: a replica that cannot execute its own commit gives up the lock, and does not ask again", () =>
+  onCluster(async (follower, leader, cluster) => {
+    await leader.client.execute("CREATE TABLE t (a)");
+    await follower.client.execute(INSERT);
+    const { network } = cluster.life(follower.id).replica.options;
+    const { send } = network;
+    network.send = (to, message) => message.kind !== "learn" && send(to, message);
+    cluster.isolate(follower.id, { dropKind: "accept" });
+    const failing = Promise.allSettled([follower.client.execute("CREATE TABLE u (a)")]);
+    await cluster.sleep(50);
+    const queued = Promise.allSettled([follower.client.execute(INSERT)]);
+    assert.ok((await msOfWrite(cluster, leader)) < 2000);
+    for (let i = 0; i < 10; i += 1) assert.ok((await msOfWrite(cluster, leader)) < 50);
+    await Promise.all([failing, queued]);
+  }));
+
+for (const circumstance of ["at once", "with maxAgeMs", "after a restart"]) {
+  test(`fence ${circumstance}: an unknown commit that a read has missed never appears`, () =>
+    onCluster(
+      async (_follower, { id, client }, cluster, replicaOf) => {
+        await client.execute("CREATE TABLE t (a)");
+        cluster.isolate(id);
+        await assert.rejects(client.execute(INSERT), {
+          code: "OUTCOME_UNKNOWN",
+          message: /the final answer/,
+        });
+        if (circumstance === "after a restart") {
+          cluster.kill(id);
+          cluster.start(id);
+        }
+        cluster.heal();
+        await cluster.sleep(2000);
+        assert.deepEqual(await replicaOf(id).client.rows(COUNT), [[0n]]);
+        cluster.kill(cluster.leader);
+        await replicaOf(id).sessions.context.catchUp();
+        assert.deepEqual(await replicaOf(id).client.rows(COUNT), [[0n]]);
+      },
+      { maxAgeMs: circumstance === "with maxAgeMs" ? 60_000 : 0 },
+    ));
+}

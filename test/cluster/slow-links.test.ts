@@ -1,0 +1,108 @@
+// Large commands on slow links: no election, no copy of what is in flight, and no leader behind the only slow link.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import { wireBytesOf } from "../../src/testing/virtual/network.js";
+import { MemoryCluster } from "../support/memory-cluster.js";
+
+const LARGE = "x".repeat(250_000);
+/** So that takes two and a half seconds. */
+const BYTES_PER_MS = 100;
+
+async function cluster(replicas = 3) {
+  const machine = () =>
+    jsonMachine({
+      initial: { count: 0 },
+      apply: (state, _text: string) => ++state.count,
+      query: (state, _query: null) => state.count,
+    });
+  const c = new MemoryCluster({ replicas, machine, segmentBytes: 1 << 22 });
+  await c.startAll();
+  const leader = await c.leader();
+  /** The kind of each large message, once for each receiver. */
+  const sent: string[] = [];
+  for (const id of c.ids) {
+    const { network } = c.replica(id).options;
+    const { send } = network;
+    network.send = (to, message) => {
+      const receivers = to.filter((peer) => c.network.isLinked(id, peer));
+      if (wireBytesOf(message) > LARGE.length) sent.push(...receivers.map(() => message.kind));
+      send(to, message);
+    };
+  }
+  const slowDown = (...ids: number[]) => {
+    for (const id of ids)
+      for (const other of c.ids)
+        for (const wire of [c.network.wire(id, other), c.network.wire(other, id)])
+          Object.assign(wire, { bytesPerMs: BYTES_PER_MS, delay: 40 });
+  };
+  const propose = (id: number, text: string) => c.clock.settle(c.replica(id).propose(text));
+  return { c, leader, followers: c.ids.filter((id) => id !== leader), sent, slowDown, propose };
+}
+
+test("P7 slow forward: a large command crosses each link once, and keeps its ballot", async () => {
+  const { c, leader, followers, sent, slowDown, propose } = await cluster();
+  const { ballot } = c.replica(leader).status();
+  slowDown(...c.ids);
+  assert.equal(await propose(followers[0]!, LARGE), 1);
+  await c.clock.pass(5000);
+  assert.deepEqual(sent, ["forward", "accept", "accept"]);
+  assert.equal(c.replica(leader).leadingBallot, ballot);
+});
+
+test("P7 slow learn: a replica that has missed a large command fetches it once", async () => {
+  const { c, leader, followers, sent, slowDown, propose } = await cluster();
+  c.crash(followers[0]!);
+  await propose(leader, LARGE);
+  slowDown(...c.ids);
+  await c.start(followers[0]!);
+  await c.level();
+  assert.deepEqual(sent, ["accept", "learned"]);
+});
+
+test("P7 slow promise: a large vote is reported once to the next leader, and chosen", async () => {
+  const { c, leader, followers, sent, slowDown } = await cluster();
+  for (const id of followers) c.network.wire(id, leader).dropKind = "accepted";
+  void c.replica(leader).propose(LARGE);
+  await c.clock.pass(100);
+  c.crash(leader);
+  slowDown(...c.ids);
+  await c.clock.pass(10_000);
+  assert.deepEqual(sent, ["accept", "accept", "promise", "accept"]);
+  assert.equal(await c.clock.settle(c.replica(followers[0]!).read(null)), 1);
+});
+
+test("E8: a leader hands over if only its own links are slow, and stays if a follower's are", async () => {
+  const { c, leader, followers, slowDown, propose } = await cluster();
+  slowDown(leader);
+  await propose(leader, LARGE);
+  await c.clock.pass(2000);
+  const successor = await c.leader();
+  assert.ok(followers.includes(successor));
+  const { ballot } = c.replica(successor).status();
+  for (let i = 0; i < 3; i += 1) await propose(leader, LARGE);
+  assert.equal(c.replica(successor).leadingBallot, ballot);
+});
+
+test("lag ready: a replica is not ready while it is far behind, but stays ready through a short lag", async () => {
+  const { c, leader, followers, slowDown, propose } = await cluster();
+  const replica = c.replica(followers[0]!);
+  const readiness = [true];
+  const observe = async (ms: number) => {
+    for (let passed = 0; passed < ms; passed += 100) {
+      await c.clock.pass(100);
+      const isReady = await replica.ready({ signal: AbortSignal.abort() }).then(
+        () => true,
+        (error) => !/is far behind/.test(error.message) && assert.fail(error),
+      );
+      if (isReady !== readiness.at(-1)) readiness.push(isReady);
+    }
+  };
+  slowDown(followers[0]!);
+  for (let i = 0; i < 2; i += 1) await propose(leader, LARGE);
+  await observe(8000);
+  assert.deepEqual(readiness, [true]);
+  for (let i = 0; i < 7; i += 1) await propose(leader, LARGE);
+  await observe(25_000);
+  assert.deepEqual(readiness, [true, false, true]);
+});
