@@ -11,6 +11,7 @@ import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
 import { ENGINE_MUTANTS } from "./engine-mutants.js";
 import { FORK_MUTANTS } from "./fork-mutants.js";
+import { ISOLATION_MUTANTS } from "./isolation-mutants.js";
 import { LEADER_LEASE_MUTANTS } from "./leader-lease-mutants.js";
 import { LEASE_MUTANTS } from "./lease-mutants.js";
 import { MEMBERS_MUTANTS } from "./members-mutants.js";
@@ -59,4 +60,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ENGINE_MUTANTS,
   ...PAGE_MUTANTS,
   ...ARCHIVE_MUTANTS,
+  ...ISOLATION_MUTANTS,
 ];

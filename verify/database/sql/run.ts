@@ -1,5 +1,5 @@
-// One run of `openDatabase`: clients on all replicas, first undisturbed, then under all faults, and undisturbed again.
-// Afterwards native SQLite checks what they have seen, and the file of each replica.
+// One run of `openDatabase`: clients on all replicas, first undisturbed, then under all faults, beside a replica that
+// stays sick, and undisturbed again. Afterwards native SQLite checks what they have seen, and the file of each replica.
 
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
@@ -17,6 +17,7 @@ import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
 import { Client, statementsIn } from "./client.js";
 import { NativeConnection } from "./native.js";
 import { readRecently } from "./recent-reader.js";
+import { serveBesideSickReplica } from "./sick-replica.js";
 import type { Stage } from "./stage.js";
 import { WATCHED_VIEW } from "./watchers.js";
 
@@ -26,7 +27,7 @@ const FAULTS = 4;
 export async function run(stage: Stage): Promise<void> {
   await serveClients(stage);
   const subject = { open: () => openPageMachine(new MemoryPageDisk(new MemoryDisk()), stage.world.sizes) };
-  (await stage.archive.finish(subject, { hasRightClocks: true })).forEach(stage.reach);
+  (await stage.archive.finish(subject, stage)).forEach(stage.reach);
 }
 
 function serveClients(stage: Stage): Promise<void> {
@@ -41,8 +42,10 @@ function serveClients(stage: Stage): Promise<void> {
     await disturbed(stage, clients);
     await untilMended(world, reach);
     if (stage.dice.chance(0.3)) await leaveBehind(stage, clients[0]!);
-    // A question about the lock may have got lost, and is asked again only when it expires.
-    await world.sleep(world.life(1).replica.options.requestTimeoutMs);
+    await untilQuestionsExpire(stage);
+    await serveBesideSickReplica(stage, clients);
+    await untilMended(world, reach);
+    await untilQuestionsExpire(stage);
     stage.isCalm = true;
     await writeForWatchers(stage, clients[0]!);
     await actOnce();
@@ -51,6 +54,11 @@ function serveClients(stage: Stage): Promise<void> {
     await untilMended(world, reach);
     judge(stage);
   });
+}
+
+/** A question about the lock may have got lost, and is asked again only when it expires. */
+function untilQuestionsExpire({ world }: Stage): Promise<void> {
+  return world.sleep(world.life(1).replica.options.requestTimeoutMs);
 }
 
 /** One replica learns of the last commits only from a snapshot. */
@@ -129,7 +137,8 @@ async function harass({ dice, world, servers }: Stage): Promise<void> {
   }
 }
 
-function judge({ world, history, reach }: Stage): void {
+function judge({ world, history, finalReads, reach }: Stage): void {
+  finalReads.check(world.log);
   checkLog(world.log, reach);
   if (
     world.log.some(({ entry, isApplied }) => entry.kind === "commit" && entry.tables === null && !isApplied)

@@ -4,7 +4,16 @@ import { ARCHIVE_SITUATIONS } from "../../archive/situations.js";
 import { FAULT_SITUATIONS } from "../faults.js";
 import { MACHINE_SITUATIONS } from "../machine-checks.js";
 
+export const LASTING_FAULTS = [
+  "a migration fails in a restart loop",
+  "a migrator's machine stays silent",
+  "a disk stays full",
+  "a link stays thin",
+  "a clock stays wrong",
+] as const;
+
 export const SQL_SITUATIONS = [
+  ...LASTING_FAULTS,
   ...FAULT_SITUATIONS,
   ...MACHINE_SITUATIONS,
   ...ARCHIVE_SITUATIONS,

@@ -18,6 +18,7 @@ import { Dice } from "../../server/world/dice.js";
 import { Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import { watchMachine } from "../machine-checks.js";
 import { tinySizes } from "../tiny-sizes.js";
+import { FinalReads } from "./final-reads.js";
 import { History } from "./history.js";
 import { type Situation, SQL_SITUATIONS } from "./situations.js";
 import { Statements } from "./statements.js";
@@ -63,6 +64,7 @@ export class Stage {
   readonly history: History;
   readonly statements: Statements;
   readonly watchers: Watchers = new Watchers(this);
+  readonly finalReads = new FinalReads();
   /** Of the drafts that are on top of a commit in flight. */
   readonly #bases = new Map<StateId | null, StateId>();
   readonly servers = new Map<number, Server>();
@@ -71,6 +73,7 @@ export class Stage {
   readonly maxAgeMs: number;
   /** Then no call may fail, except as it would on a local file. */
   isCalm = true;
+  hasRightClocks = true;
 
   constructor(seed: number) {
     this.dice = new Dice(seed + 2 ** 32);
@@ -120,6 +123,7 @@ export class Stage {
       maxAgeMs: this.maxAgeMs,
     });
     this.#watchInPlace(sessions);
+    this.finalReads.watch(life, sessions.context);
     let unreportedKills = 0;
     replica.on("fault", ({ text, error }) => {
       if (error === undefined) return;

@@ -1,0 +1,105 @@
+// One replica stays sick while its program goes on writing, and the clients of the other two must hardly notice.
+
+import { numbers } from "../../../src/database/cluster-for-tests.js";
+import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import { sqlErrorOf } from "../../../src/sqlite/shared/queries/replica-errors.js";
+import { injects } from "../../search/current-run.js";
+import { checkMajorityServes } from "../../search/majority-serves.js";
+import { type Client, statementsIn } from "./client.js";
+import { LASTING_FAULTS } from "./situations.js";
+import type { Stage } from "./stage.js";
+
+const DURATION_MS = 9000;
+/** A follower costs the others at most two seconds, once. */
+const MAX_STALLED_MS = 2000;
+/** A leader must be replaced first, and a thin link delays even that. */
+const MAX_STALLED_BY_LEADER_MS = 6000;
+const DAY_MS = 86_400_000;
+
+interface Patient {
+  readonly stage: Stage;
+  readonly id: number;
+  isOver(): boolean;
+  /** Writes on that replica until the trial is over. */
+  keepWriting(): Promise<void>;
+}
+
+/** Each lasts until the trial is over, and then mends what it has done. */
+const FAULTS: Record<(typeof LASTING_FAULTS)[number], (patient: Patient) => Promise<void>> = {
+  async "a migration fails in a restart loop"({ stage, id, isOver }) {
+    const { world, dice } = stage;
+    const closes = dice.chance(0.3);
+    while (!isOver()) {
+      await duringMigration(stage, id, async () => {
+        if (closes) await world.life(id).replica.close();
+        world.kill(id);
+      });
+      world.kill(id);
+      await world.sleep(dice.pick([100, 1000]));
+      await world.start(id).replica.ready();
+    }
+  },
+  async "a migrator's machine stays silent"({ stage, id, keepWriting }) {
+    await duringMigration(stage, id, async () => stage.world.isolate(id));
+    await keepWriting();
+    stage.world.heal();
+  },
+  async "a disk stays full"({ stage, id, keepWriting }) {
+    const { memory } = stage.world.disk(id);
+    stage.faults.hasFilledDisk = true;
+    memory.quota = 0;
+    await keepWriting();
+    memory.quota = Number.POSITIVE_INFINITY;
+  },
+  async "a link stays thin"({ stage: { world, dice }, id, keepWriting }) {
+    world.isolate(id, { bytesPerMs: dice.pick([30, 100]) });
+    await keepWriting();
+    world.heal();
+  },
+  async "a clock stays wrong"({ stage, id, keepWriting }) {
+    const { process } = stage.world.life(id);
+    stage.hasRightClocks = false;
+    process.wallAhead = stage.dice.pick([-DAY_MS, DAY_MS]);
+    await keepWriting();
+    process.wallAhead = 0;
+  },
+};
+
+async function duringMigration(stage: Stage, id: number, work: () => Promise<void>): Promise<void> {
+  try {
+    await stage.servers.get(id)!.exclusively(work);
+  } catch (error) {
+    stage.excuse(error instanceof Failure ? error : sqlErrorOf(error), "exclusively");
+  }
+}
+
+/** All replicas must be well. Each gets one of the clients. */
+export async function serveBesideSickReplica(stage: Stage, clients: readonly Client[]): Promise<void> {
+  const { world, dice, servers } = stage;
+  const id = dice.pick(world.ids);
+  const fault = dice.pick(LASTING_FAULTS);
+  if (!injects(`${fault}, on replica ${id}`)) return;
+  let isOver = false;
+  let writes = 0;
+  const write = (on: number): Promise<boolean> => {
+    writes += 1;
+    const body = `printf('%.*c', 3000, char(${65 + (writes % 26)}))`;
+    const sql = `REPLACE INTO bulk SELECT i, ${body} FROM ${numbers(1 + dice.below(3))}`;
+    return clients[on]!.batch(servers.get(on)!.client, statementsIn(sql), true);
+  };
+  const keepWriting = async (): Promise<void> => {
+    for (; !isOver; await world.sleep(200)) await write(id);
+  };
+  const checked = checkMajorityServes({
+    fault,
+    durationMs: DURATION_MS,
+    maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
+    callers: world.ids.filter((each) => each !== id).map((healthy) => () => write(healthy)),
+    now: () => world.time.now(),
+    sleep: (ms) => world.sleep(ms),
+  }).then(() => {
+    isOver = true;
+  });
+  await Promise.all([checked, FAULTS[fault]({ stage, id, isOver: () => isOver, keepWriting })]);
+  stage.reach(fault);
+}

@@ -1,0 +1,97 @@
+// Planted bugs with which the trouble of one replica or link spreads, or is hidden. A scripted test catches each.
+import type { Mutant } from "./mutant.js";
+
+const OF_LINKS: readonly Mutant[] = [
+  {
+    name: "P7 slow forward",
+    what: "a command is forwarded again while it is in flight",
+    file: "src/paxos/steps/stalls.ts",
+    find: "forwarding.oldestSince = now;",
+    replace: ";",
+  },
+  {
+    name: "P7 slow learn",
+    what: "a value is requested again while it is arriving",
+    file: "src/paxos/steps/stalls.ts",
+    find: "peer === catchUp.askedLast",
+    replace: "false",
+  },
+  {
+    name: "P7 slow promise",
+    what: "each repeated prepare gets another copy of a long promise",
+    file: "src/paxos/steps/following.ts",
+    find: "promiseInFlightTo(p, now) === from",
+    replace: "false",
+  },
+  {
+    name: "E8",
+    what: "a leader stays behind the only slow link",
+    file: "src/library/replica/leadership/slow-leader.ts",
+    find: "this.#leadership.transfer(to);",
+    replace: ";",
+  },
+  {
+    name: "lag ready",
+    what: "a replica that is far behind stays ready",
+    file: "src/library/replica/health/lag.ts",
+    find: "this.#isFarBehind ? FAR_BEHIND : null",
+    replace: "null",
+  },
+];
+
+const OF_DATABASE: readonly Mutant[] = [
+  {
+    name: "lock of the gone",
+    what: "a reservation outlives its owner",
+    file: "src/sqlite/shared/writers/lock-keeper.ts",
+    find: "this.#reservation.endFor(peer);",
+    replace: "",
+  },
+  {
+    name: "lock dead waiter",
+    what: "a replica whose process has ended keeps its place in the queue",
+    file: "src/sqlite/shared/writers/lock-keeper.ts",
+    find: "this.#dismissWaiter(peer);",
+    replace: "",
+  },
+  {
+    name: "lock renewal",
+    what: "a reservation expires between two statements of a migration",
+    file: "src/sqlite/shared/writers/write-lock.ts",
+    find: "void this.reserve();",
+    replace: ";",
+  },
+  {
+    name: "lock lagging holder",
+    what: "a replica keeps the lock however far behind it is",
+    file: "src/sqlite/shared/writers/write-lock.ts",
+    find: "|| this.#holdsOthersUp",
+    replace: "",
+  },
+  {
+    name: "fence at once",
+    what: "a read does not fence an unknown commit",
+    file: "src/database/pages/pages.ts",
+    find: "this.unknownCommits.add();",
+    replace: "",
+  },
+  {
+    name: "fence with maxAgeMs",
+    what: "a replica stays fresh after an unknown commit",
+    file: "src/database/sessions/context.ts",
+    find: "&& this.pages.unknownCommits.areSettled",
+    replace: "",
+  },
+  {
+    name: "fence after a restart",
+    what: "a restart forgets that a commit may be unknown",
+    file: "src/database/pages/proposing/unknown-commits.ts",
+    find: "#fenced = -1",
+    replace: "#fenced = 0",
+  },
+];
+
+export const ISOLATION_MUTANTS: readonly Mutant[] = [
+  ...OF_LINKS.map((bug) => ({ ...bug, tests: "test/cluster/slow-links.test.ts" })),
+  ...OF_DATABASE.map((bug) => ({ ...bug, tests: "src/database/sick-replicas.test.ts" })),
+];
