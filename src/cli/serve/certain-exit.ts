@@ -1,8 +1,9 @@
 // Makes sure that the process ends when it exits. Node.js first waits for its threads, and can deadlock there
 // (https://github.com/nodejs/node/issues/54918) or wait for a disk that hangs; lmdb waits for its writer. A member
-// needs none of that: its log is written synchronously, and its data survives a kill.
+// needs none of that: its data survives a kill.
 import { spawn } from "node:child_process";
 import { openCLibrary } from "./c-library.js";
+import { logOutput } from "./log-output.js";
 
 const GRACE_MS = 5000;
 /** Its input ends with the process that it watches, so it cannot kill a later one with the same id. */
@@ -16,7 +17,10 @@ export async function makeExitCertain(): Promise<void> {
   const flags = `${process.execArgv} ${process.env.NODE_OPTIONS}`;
   if (flags.includes("-prof") || process.env.NODE_V8_COVERAGE) return;
   const call = await openCLibrary();
-  process.prependListener("exit", (status) => call("_exit", status));
+  process.prependListener("exit", (status) => {
+    logOutput().finish();
+    call("_exit", status);
+  });
 }
 
 function startWatchdog(): void {

@@ -2,17 +2,18 @@
 // text is mostly the last words of a process that aborts, so another process has to convert it: a small shell.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { closeSync, writeSync } from "node:fs";
-import { isatty } from "node:tty";
+import { closeSync } from "node:fs";
+import { Socket } from "node:net";
+import { isatty, WriteStream } from "node:tty";
 import type { Environment } from "../variables.js";
 import { openCLibrary } from "./c-library.js";
+import { LineWriter } from "./line-writer.js";
 
+const STDOUT = 1;
 const STDERR = 2;
 /** Linux's values. */
 const O_CLOEXEC = 0o2_000_000;
 const F_DUPFD_CLOEXEC = 1030;
-/** How long to wait for the reader of a full pipe before trying again. */
-const FULL_PIPE_MS = 10;
 
 /**
  * $1 is the member's name in JSON. It ignores the signals that a terminal or systemd sends to all processes of the
@@ -32,11 +33,6 @@ while IFS= read -r rest || [ -n "$rest" ]; do
   printf '{"level":"error","time":"%s","member":%s,"source":"native","msg":"%s"}\\n' "$now" "$1" "$text"
 done`;
 
-/** The standard error that the process was started with. */
-let descriptor = STDERR;
-/** The rest of a line that could not be written to its end. */
-let unwritten: Uint8Array = new Uint8Array(0);
-
 /** The setting as far as it is known before the configuration file is read. */
 export function earlyLogFormat(flag: string | undefined, environment: Environment): string | null {
   return flag ?? (environment.SYNOD_LOG_FORMAT || environment.ETCD_LOG_FORMAT || null);
@@ -47,26 +43,26 @@ export function isJsonLog(format: string | null | undefined): boolean {
   return (format ?? (isatty(STDERR) ? "console" : "json")) === "json";
 }
 
-/** Lines are dropped while they cannot be written, for example to a full disk: the member is more important. */
-export const LOG_OUTPUT = {
-  write(line: string): void {
-    unwritten = restOf(unwritten);
-    if (unwritten.length === 0) unwritten = restOf(Buffer.from(line));
-  },
-};
+let output: LineWriter | undefined;
 
-/** Writes as much as possible, and returns the rest. */
-function restOf(bytes: Uint8Array): Uint8Array {
-  let rest = bytes;
-  while (rest.length > 0) {
-    try {
-      rest = rest.subarray(writeSync(descriptor, rest));
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "EAGAIN") break;
-      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, FULL_PIPE_MS);
-    }
+/** The standard error that the process was started with. */
+export function logOutput(): LineWriter {
+  if (output === undefined) {
+    output = new LineWriter({ descriptor: STDERR, stream: process.stderr });
+    process.on("exit", () => output?.finish());
   }
-  return rest;
+  return output;
+}
+
+/** Not a part of the log: programs wait for this line on standard output. */
+export function printReady(text: string): void {
+  new LineWriter({ descriptor: STDOUT, stream: process.stdout }).write(`ready: ${text}\n`);
+}
+
+/** A stream of the same kind as `process.stderr`, for a duplicate of its descriptor. */
+function streamFor(descriptor: number): object {
+  if (isatty(descriptor)) return new WriteStream(descriptor);
+  return process.stderr instanceof Socket ? new Socket({ fd: descriptor, readable: false }).unref() : {};
 }
 
 /** Puts the shell between standard error and the log. Rejects without Linux, ffi-rs or a shell. */
@@ -83,7 +79,8 @@ export async function relayNativeText(name: string): Promise<void> {
     });
     await once(relay, "spawn");
     relay.unref();
-    descriptor = call("fcntl", STDERR, F_DUPFD_CLOEXEC, STDERR + 1);
+    const descriptor = call("fcntl", STDERR, F_DUPFD_CLOEXEC, STDERR + 1);
+    logOutput().destination = { descriptor, stream: streamFor(descriptor) };
     call("dup2", writing, STDERR);
     // If somebody kills it, plain text is better than none.
     relay.once("exit", () => call("dup2", descriptor, STDERR));

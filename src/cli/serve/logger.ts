@@ -1,15 +1,27 @@
-// The server's log on standard error: JSON lines, or readable text on a terminal. It is written synchronously, so that
-// the last lines are not lost if the process crashes. Rule: in a JSON log, whatever else the process has to say is
-// JSON too.
+// The server's log on standard error: JSON lines, or readable text on a terminal.
+// Rule: in a JSON log, whatever else the process has to say is JSON too.
 import { format } from "node:util";
 import { type Logger, type LoggerOptions, pino } from "pino";
 import { isForeseen, messageOf } from "../../base/thrown.js";
 import { CommandFailed, REMOVED_STATUS, UsageError } from "../failures.js";
 import type { Note } from "./foreign-settings.js";
-import { isJsonLog, LOG_OUTPUT } from "./log-output.js";
+import { isJsonLog, logOutput } from "./log-output.js";
 import type { ServePlan } from "./serve-plan.js";
 
-export async function openLogger(plan: Pick<ServePlan, "name" | "logLevel" | "logFormat">): Promise<Logger> {
+type LogPlan = Pick<ServePlan, "name" | "logLevel" | "logFormat">;
+
+export async function openLogger(plan: LogPlan): Promise<Logger> {
+  const logger = await loggerFor(plan);
+  logOutput().onDropped = (lines) => logger.warn({ lines }, "dropped log lines that could not be written");
+  // Node.js prints warnings from a listener, which may block, and is missing with --no-warnings.
+  if (process.listenerCount("warning") > 0) {
+    process.removeAllListeners("warning");
+    process.on("warning", (warning) => logger.warn({}, `${warning.name}: ${warning.message}`));
+  }
+  return logger;
+}
+
+async function loggerFor(plan: LogPlan): Promise<Logger> {
   if (isJsonLog(plan.logFormat)) {
     const logger = jsonLogger(plan.name, plan.logLevel);
     takeOverOutput(logger, plan.name);
@@ -19,7 +31,7 @@ export async function openLogger(plan: Pick<ServePlan, "name" | "logLevel" | "lo
   const { readableLog } = await import("./readable-log.js");
   const logger = pino(
     optionsOf(plan.name, plan.logLevel),
-    readableLog(LOG_OUTPUT, process.stderr.isTTY === true),
+    readableLog(logOutput(), process.stderr.isTTY === true),
   );
   // Node.js would print it only after the listeners of `exit`, one of which ends the process.
   process.on("uncaughtException", (error) => {
@@ -54,7 +66,7 @@ function jsonLogger(name: string | undefined, level: string): Logger {
   const formatters = { level: (label: string) => ({ level: label }) };
   return pino(
     { ...optionsOf(name, level), formatters, timestamp: pino.stdTimeFunctions.isoTime },
-    LOG_OUTPUT,
+    logOutput(),
   );
 }
 
@@ -62,10 +74,5 @@ function jsonLogger(name: string | undefined, level: string): Logger {
 function takeOverOutput(logger: Logger, name: string): void {
   console.warn = (...parts) => logger.warn({}, format(...parts));
   console.error = (...parts) => logger.error({}, format(...parts));
-  // Node.js prints warnings from a listener, which is missing with --no-warnings.
-  if (process.listenerCount("warning") > 0) {
-    process.removeAllListeners("warning");
-    process.on("warning", (warning) => logger.warn({}, `${warning.name}: ${warning.message}`));
-  }
   process.on("uncaughtException", (error) => process.exit(logFailure(name, [], error)));
 }

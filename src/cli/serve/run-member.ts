@@ -17,7 +17,7 @@ import { dataDirFailure } from "./data-dir-failure.js";
 import { useFastChecksums } from "./fast-checksums.js";
 import type { Note } from "./foreign-settings.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
-import { isJsonLog, relayNativeText } from "./log-output.js";
+import { isJsonLog, printReady, relayNativeText } from "./log-output.js";
 import { placeOf, planAfter, replacementHostOf } from "./lost-disk.js";
 import { memoryLimit } from "./process-memory.js";
 import type { ServePlan } from "./serve-plan.js";
@@ -78,9 +78,8 @@ function announcement(plan: ServePlan, logger: Logger, systemd: Systemd): (membe
     const isWitness = store === undefined;
     const urls = plan.advertiseClientUrls.map((url) => url.text).join(", ");
     logger.info({}, isWitness ? "ready to vote" : "ready to serve client requests");
-    // Not a part of the log: programs wait for this line on standard output.
-    console.log(
-      `ready: ${plan.name} ${isWitness ? "is a witness, and serves no clients" : `serves clients at ${urls}`}`,
+    printReady(
+      `${plan.name} ${isWitness ? "is a witness, and serves no clients" : `serves clients at ${urls}`}`,
     );
     void systemd.ready();
     if (process.connected) process.send?.({ kind: "ready" } satisfies ReadyMessage);

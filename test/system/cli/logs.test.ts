@@ -119,3 +119,29 @@ test("a member whose log cannot be written goes on", async (t) => {
   t.after(() => cluster.close());
   assert.equal(await cluster.members[0]!.running!.stop("SIGTERM"), 0);
 });
+
+for (const format of ["json", "console"]) {
+  test(`a reader that stalls costs lines of a ${format} log, and neither service nor the exit`, async (t) => {
+    const flood = `for (let i = 0; i < 300; i++) process.emitWarning("x".repeat(10000)); setImmediate(console.log, "flooded")`;
+    const hook = `data:text/javascript,process.on("SIGUSR2", () => { ${encodeURIComponent(flood)} })`;
+    const cluster = await RealCluster.start(1, {
+      command: [process.execPath, "--import", hook, PROGRAM, "serve", "--log-format", format],
+    });
+    t.after(() => cluster.close());
+    const member = cluster.members[0]!.running!;
+    const log = member.process.stderr!;
+    const stall = async (): Promise<void> => {
+      log.pause();
+      member.lines.length = 0;
+      member.process.kill("SIGUSR2");
+      await member.line("flooded");
+    };
+    await stall();
+    const put = await run(process.execPath, [PROGRAM, "--endpoints", cluster.endpoint(0), "put", "a", "b"]);
+    assert.equal(put.stdout, "OK\n");
+    log.resume();
+    await member.line(/dropped log lines/);
+    await stall();
+    assert.equal(await member.stop("SIGTERM"), 0);
+  });
+}

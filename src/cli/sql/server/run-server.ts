@@ -7,7 +7,7 @@ import { MemberRemoved } from "../../../library/replica/members/member-error.js"
 import { processRegistry } from "../../../server/etcd/metrics/process-registry.js";
 import { CommandFailed, explained, REMOVED_STATUS } from "../../failures.js";
 import { makeExitCertain } from "../../serve/certain-exit.js";
-import { isJsonLog } from "../../serve/log-output.js";
+import { isJsonLog, printReady } from "../../serve/log-output.js";
 import { logFailure, openLogger } from "../../serve/logger.js";
 import { openTls } from "../../serve/open-tls.js";
 import { logFormatOf, logLevelOf } from "../../serve/serve-plan.js";
@@ -50,8 +50,7 @@ async function serve(plan: SqlPlan, token: string, logger: Logger): Promise<void
   const run = async (): Promise<never> => {
     await database.ready();
     logger.info({}, "ready to serve client requests");
-    // Not a part of the log: programs wait for this line on standard output.
-    console.log(`ready: the database is served at ${plan.clientUrl.text}`);
+    printReady(`the database is served at ${plan.clientUrl.text}`);
     void systemd.ready();
     throw await database.crashed;
   };
