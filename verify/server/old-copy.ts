@@ -23,16 +23,15 @@ export async function restoreOldCopy(site: Site, heal: () => Promise<boolean>): 
     await log.sleep(ROUND_MS);
   }
   if (restored.process?.identity?.replica !== replica) return;
-  const lastStart = restored.process.identity.incarnation;
 
   swapDisks(restored, spare);
+  for (let crashes = dice.below(4); crashes > 0; crashes -= 1) await crashWhileStarting(site, restored);
   for (let round = 0; round < ROUNDS; round += 1) {
     for (const machine of site.machines) if (dice.chance(0.6)) machine.stop(dice.chance(0.5));
     // The copy may also count some starts that nobody sees.
     for (const machine of dice.chance(0.3) ? [restored] : site.machines) machine.start();
     for (let passed = 0; passed < ROUND_MS; passed += LOOK_MS) {
       await log.sleep(LOOK_MS);
-      if (hasLostProof(restored, lastStart)) return;
       for (const { name, member } of others) {
         if (member?.replica.isOpen && member.replica.status().connected.includes(replica))
           log.violate(`oldCopyStaysOut: ${name} is connected to an old copy of ${restored.name}`);
@@ -43,11 +42,11 @@ export async function restoreOldCopy(site: Site, heal: () => Promise<boolean>): 
   if (await heal()) log.reach("an old copy of a disk stays out, and the right disk comes back");
 }
 
-/** G2 refuses only on proof. There is none if the copy has died before it noted its own start with that number. */
-function hasLostProof({ process }: Machine, lastStart: number): boolean {
-  const { incarnation = 0, earlierRuns = [] } = process?.identity ?? {};
-  const noted = earlierRuns.map((run) => run.incarnation);
-  return incarnation > lastStart && noted.length > 0 && !noted.includes(lastStart);
+/** The start is counted, but what it writes in the background is lost. */
+async function crashWhileStarting({ log }: Site, machine: Machine): Promise<void> {
+  machine.start();
+  for (let ms = 0; ms < ROUND_MS && !machine.process?.identity; ms += 1) await log.sleep(1);
+  machine.stop(true);
 }
 
 function swapDisks(machine: Machine, spare: Machine): void {

@@ -11,7 +11,7 @@ import { decodeGenesis, GENESIS_FORMAT, type Genesis, genesisFormatOf } from "..
 import { versionInForce } from "../../paxos/cluster/roster.js";
 import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
 import { say } from "../faults/sentence.js";
-import { releaseOf } from "../wire/handshake.js";
+import { MAX_EARLIER_RUNS, type Run, releaseOf } from "../wire/handshake.js";
 import { DataDirectoryError, directoryError, IF_LOST, releaseTooOld } from "./data-directory-error.js";
 import type { Disk } from "./disk.js";
 import { RESERVE_NAMES } from "./disk-space.js";
@@ -41,6 +41,8 @@ export interface IdentityFile extends Claim {
   readonly diskId: string;
   /** How often this directory has been started. */
   readonly incarnation: number;
+  /** The last starts, oldest first. Saved with their count, so that no crash leaves one out. Missing before 0.7.0. */
+  readonly runs?: readonly Run[];
   /** The backup with whose state the directory was created; missing if it was created empty. */
   readonly restored?: RestoredFrom;
   /** The directory may contain what came with this protocol version. Missing: version 0.1.0 can read all of it. */
@@ -73,6 +75,8 @@ export interface RestoredFrom {
 }
 
 export interface DataDirectoryOptions extends Owner {
+  /** Draws the random number of this start, if peers may get to see it (G2). */
+  readonly drawRun?: () => number;
   /** Called once, when the directory is new. */
   readonly randomHex: RandomHex;
   /** The newest protocol version that this program knows. Default: `PROTOCOL_VERSION`. */
@@ -125,7 +129,9 @@ export class DataDirectory {
     if (genesis !== null && old?.genesisCrc === 0) await disk.syncDirectory();
     // The log comes first, because a directory that has an identity but no log has lost its log.
     if (old === null) await createLog(disk);
-    const { cluster } = options;
+    const { cluster, drawRun } = options;
+    const incarnation = (old?.incarnation ?? 0) + 1;
+    const earlier = old?.runs?.slice(-MAX_EARLIER_RUNS) ?? [];
     const isWitness = isWitnessIn(stored, options);
     const file: IdentityFile = {
       ...markOf(old === null ? versionInForce(null) : (old.version ?? 0)),
@@ -134,7 +140,8 @@ export class DataDirectory {
       clusterId: old !== null && genesis !== null ? old.clusterId : options.clusterId,
       replica: options.replica,
       diskId: old?.diskId ?? options.randomHex(16),
-      incarnation: (old?.incarnation ?? 0) + 1,
+      incarnation,
+      ...(drawRun === undefined ? {} : { runs: [...earlier, { incarnation, run: drawRun() }] }),
       ...(old?.restored === undefined ? {} : { restored: old.restored }),
       ...(isWitness ? { isWitness } : {}),
       ...(cluster === undefined ? {} : { cluster: { token: cluster.token, members: cluster.members } }),

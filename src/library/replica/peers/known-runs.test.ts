@@ -1,6 +1,7 @@
 // Which directories of a peer are let in, over restarts of the replica that judges them.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DataDirectory } from "../../wal/identity.js";
 import { MemoryDisk } from "../../wal/memory-disk.js";
 import { MAX_EARLIER_RUNS } from "../../wire/handshake.js";
 import { identityOf } from "../network-contract.js";
@@ -20,7 +21,7 @@ function replicaThatKnows(linked: ReturnType<typeof peerAfter>) {
   const start = async () => {
     await last?.idle();
     incarnation += 1;
-    last = await KnownRuns.open(disk, { incarnation, run: 1000 + incarnation }, assert.ifError);
+    last = await KnownRuns.open(disk, [{ incarnation, run: 1000 + incarnation }], assert.ifError);
     if (incarnation === 1) last.onLinkUp(linked);
     return last;
   };
@@ -70,4 +71,17 @@ test("a directory lists its last runs, and a damaged file is begun again", async
   const afterDamage = await start();
   assert.deepEqual(afterDamage.earlier, []);
   assert.equal(afterDamage.refusal(peerAfter([11])), null);
+});
+
+test("a copy stays out although its starts have crashed as soon as they were counted", async () => {
+  const disk = new MemoryDisk();
+  const { clusterId, replica, diskId } = identityOf(2);
+  const count = (run: number) =>
+    DataDirectory.open(disk, { clusterId, replica, drawRun: () => run, randomHex: () => diskId });
+  for (const run of [11, 22, 23]) await count(run);
+  const { incarnation, runs } = (await count(24)).identity;
+  const { earlier } = await KnownRuns.open(disk, runs!, assert.ifError);
+  const copy = identityOf(2, { incarnation, run: 24, earlierRuns: earlier });
+  assert.match(String((await replicaThatKnows(peerAfter([11, 12])).start()).refusal(copy)), /lacks start 2/);
+  assert.equal((await replicaThatKnows(peerAfter([11, 22])).start()).refusal(copy), null);
 });

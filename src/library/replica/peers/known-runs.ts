@@ -23,7 +23,7 @@ interface LastRun extends Sighting {
 
 interface RunsFile {
   readonly format: number;
-  /** Oldest first. */
+  /** Oldest first. Synod 0.6.0 has them only here, and not in the identity. */
   readonly own: readonly Run[];
   /** One for each disk; the one that was connected last comes last. */
   readonly peers: readonly LastRun[];
@@ -41,18 +41,24 @@ export class KnownRuns {
   #written: Promise<void> = Promise.resolve();
   #isWriteQueued = false;
 
-  private constructor(disk: Disk, found: RunsFile, present: Run, onFailed: (error: Error) => void) {
+  private constructor(disk: Disk, found: RunsFile, latest: readonly Run[], onFailed: (error: Error) => void) {
     this.#disk = disk;
     this.#onFailed = onFailed;
-    this.earlier = found.own.slice(-MAX_EARLIER_RUNS);
+    const older = found.own.filter(({ incarnation }) => latest.every((run) => incarnation < run.incarnation));
+    const own = [...older, ...latest].slice(-MAX_EARLIER_RUNS - 1);
+    this.earlier = own.slice(0, -1);
     this.#content = found;
-    this.#save({ ...found, own: [...this.earlier, present] });
+    this.#save({ ...found, own });
   }
 
-  /** Notes the `present` run in the background. */
-  static async open(disk: Disk, present: Run, onFailed: (error: Error) => void): Promise<KnownRuns> {
+  /** `latest` are the runs in the identity, which end with the present one. */
+  static async open(
+    disk: Disk,
+    latest: readonly Run[],
+    onFailed: (error: Error) => void,
+  ): Promise<KnownRuns> {
     const isThere = (await disk.list()).includes(NAME);
-    return new KnownRuns(disk, decode(isThere ? await readIntact(disk, NAME) : null), present, onFailed);
+    return new KnownRuns(disk, decode(isThere ? await readIntact(disk, NAME) : null), latest, onFailed);
   }
 
   /** Why `peer` must not connect, as the end of a sentence; null if it may. */

@@ -155,7 +155,7 @@ export async function open<C, R, Q, A>(
   options: OpeningOptions<R>,
   { log: recoveredLog, ...stored }: FoundOnDisk,
 ): Promise<Opened<C, R, Q, A>> {
-  const { id, clock, randomHex, segmentBytes, space, knownVersion = PROTOCOL_VERSION } = options;
+  const { id, clock, segmentBytes, space, knownVersion = PROTOCOL_VERSION } = options;
   let listener: Partial<DiskListener> = {};
   const heldUpTo = machine.durable?.held().slot ?? 0;
   // Nobody knows how the replica of such a state has voted.
@@ -166,7 +166,7 @@ export async function open<C, R, Q, A>(
   // If possible, a hopeless start is refused before it is counted on disk.
   if (isAlone && machine.durable !== undefined) await assertReachesBack(disk, machine.durable.held());
   const directory = await openDirectory(disk, stored, options);
-  const { clusterId, diskId, incarnation, restored } = directory.identity;
+  const { clusterId, diskId, incarnation, restored, runs: ownRuns = [] } = directory.identity;
   const raiseVersion = (to: number) => space.allocate("the identity", () => directory.raise(to));
   const saveIdentity = (write: () => Promise<void>): void =>
     void space.allocate("the identity", write).catch((error: Error) => {
@@ -224,8 +224,8 @@ export async function open<C, R, Q, A>(
   if (options.checksReplay === true)
     executor.onDigest = (digest) => digestFile.note(digest, wal.syncedChosenUpTo);
   options.toClose.push(() => digestFile.close());
-  const run = Number.parseInt(randomHex(6), 16);
-  const runs = await KnownRuns.open(disk, { incarnation, run }, (error) => options.onFailed(error));
+  const { run } = ownRuns.at(-1)!;
+  const runs = await KnownRuns.open(disk, ownRuns, (error) => options.onFailed(error));
   options.toClose.push(() => runs.idle());
   void space.fillReserve();
   const snapshotFaults = heldMachine.snapshots.damaged.map(
@@ -286,7 +286,11 @@ function openDirectory<R>(
   options: OpeningOptions<R>,
 ): Promise<DataDirectory> {
   const { space, genesis, randomHex } = options;
-  const owner = { ...ownerOf(options, stored), randomHex };
+  const owner = {
+    ...ownerOf(options, stored),
+    randomHex,
+    drawRun: (): number => Number.parseInt(randomHex(6), 16),
+  };
   const opened = async () => {
     const directory = await DataDirectory.open(disk, owner, stored);
     if (genesis !== undefined && directory.genesis === null) await directory.saveGenesis(genesis);
