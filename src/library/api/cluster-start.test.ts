@@ -145,6 +145,21 @@ test("a migration that throws leaves the old version in force, until a corrected
   await c.closeAll();
 });
 
+test("a migration that returns a new state is refused, but not one that returns a part of its own", async () => {
+  const c = new Shops(ONE);
+  await c.startAll();
+  await c.roll(shop({ sold: [] }, { migrations: { 2: (state: Shop) => ({ ...state, sold: [] }) } }));
+  await c.assertState({ orders: 0, version: 1 });
+  assert.equal(c.faultsWith(/migration 2 has failed \(it has returned a new state/).length, 1);
+  const migrations = {
+    2: (state: { sold: object }) => (state.sold = {}),
+    3: (state: Shop) => Object.assign(state, { sold: [] }),
+  };
+  await c.roll(shop({ orders: 0, sold: [] }, { migrations }));
+  await c.assertState({ orders: 0, sold: [], version: 3 });
+  await c.closeAll();
+});
+
 test("a version waits until all replicas have the same migration", async () => {
   const c = new Shops(ONE);
   await c.startAll();

@@ -394,6 +394,17 @@ test("named machine: ids from a migration's random() repeat neither within it no
   assert.equal(new Set([...raise(2), ...raise(3)]).size, 400_000);
 });
 
+test("named machine: a logged migration that returns a new state is replayed as it has run", () => {
+  const first = { initial: { count: 0 }, commands: {}, queries: { all: (state: object) => state } };
+  const returning = (state: { count: number }) => ({ count: ++state.count + 10 });
+  const machine = jsonMachine({ ...first, migrations: { 2: returning } });
+  const lenient = jsonMachine({ ...first, migrations: { 2() {} } });
+  for (const one of [machine, lenient])
+    one.apply(one.decode(jsonMachine(first).control!.first!.command()), 1);
+  machine.apply(machine.decode(lenient.control!.raise(2, 0, [])), 2);
+  assert.deepEqual(machine.state, { count: 1 });
+});
+
 test("named machine: commands of another program stop the replica instead of being skipped", () => {
   const plain = jsonMachine({ initial: {}, apply: () => 1, query: () => 1 });
   const mismatch = { code: "MACHINE_MISMATCH" };

@@ -11,6 +11,7 @@ import type { CallOf, CommandFunctions, NamedMachine, QueryFunctions } from "./n
 import type { Migrations, NamedState } from "./named-state.js";
 import { takeProgress } from "./progress.js";
 import { Recording } from "./recording/recording.js";
+import { refuseReturnedState } from "./returned-state.js";
 import { addSaving } from "./saving.js";
 
 export interface NamedMachineOptions<
@@ -91,7 +92,12 @@ export function namedMachine<
       legacy = null;
       return recording.run(state, run as (state: object) => unknown);
     },
-    rehearse: (run) => void new Recording().run(copyOf(state), run as (state: object) => unknown),
+    rehearse(run) {
+      const trial = new Recording();
+      // Only here, because a log may have such a migration, and must replay as it has run.
+      const check = (result: unknown): void => refuseReturnedState(trial, state, result);
+      trial.run(copyOf(state), (view) => run(view as State, check));
+    },
     read(run, _context, name) {
       const calls = longCalls.get(name) ?? 0;
       if (calls >= CHECKED_LONG_CALLS) return run(state as State);

@@ -49,8 +49,12 @@ export interface NamedState<View> {
    * nothing has changed.
    */
   change(run: (view: View) => unknown, context: CommandContext, migrations?: readonly number[]): unknown;
-  /** Throws if `change` would, but changes nothing. */
-  rehearse(run: (view: View) => unknown, context: CommandContext, migrations?: readonly number[]): void;
+  /** Throws if `change` would, but changes nothing. `check` gets what each migration returns, and may refuse it. */
+  rehearse(
+    run: (view: View, check?: (result: unknown) => void) => unknown,
+    context: CommandContext,
+    migrations?: readonly number[],
+  ): void;
   /** Runs the query of this name, which must not change the state, and returns the answer. */
   read(run: (view: View) => unknown, context: QueryContext, name: string): unknown;
 }

@@ -182,8 +182,9 @@ export class Versions<View> {
       return;
     }
     const context = contextOf();
-    const run = (view: View): void => this.#migrate(view, due, context, raise.manifest !== undefined);
-    if (keeps) state.change(run, context, due);
+    const run = (view: View, check?: (result: unknown) => void): void =>
+      this.#migrate(view, due, context, raise.manifest !== undefined, check);
+    if (keeps) state.change((view) => run(view), context, due);
     else state.rehearse(run, context, due);
   }
 
@@ -236,15 +237,22 @@ export class Versions<View> {
   }
 
   /** Without `hasOwnRandom`, as in the logs of 0.4.0, all of them draw from the 32-bit numbers of `context`. */
-  #migrate(view: View, numbers: readonly number[], context: CommandContext, hasOwnRandom: boolean): void {
+  #migrate(
+    view: View,
+    numbers: readonly number[],
+    context: CommandContext,
+    hasOwnRandom: boolean,
+    check?: (result: unknown) => void,
+  ): void {
     for (const version of numbers) {
       const random = hasOwnRandom ? migrationRandom(context.now, version) : context.random;
       const migration = this.#migrations[version];
       if (migration === undefined)
         throw new Error(`the log needs migration ${version}: put it back into the program`);
       try {
-        if (isPromise(migration(view, { ...context, random, version })))
-          throw new TypeError("it must not be async");
+        const result: unknown = migration(view, { ...context, random, version });
+        if (isPromise(result)) throw new TypeError("it must not be async");
+        check?.(result);
       } catch (error) {
         if (error instanceof StateCorrupt) throw error;
         throw new MigrationFailed(version, error);

@@ -1,5 +1,5 @@
 // Brings the state of an object to the shape that the catalog asks for.
-import { copyOf, isPromise, kindOf, MAP, OBJECT, SET } from "../../../library/for-products/machines.js";
+import { copyOf, isPromise, refuseReturnedState } from "../../../library/for-products/machines.js";
 import { encodeLimited, encodeObject, type ObjectValue } from "../../store/records.js";
 import type { CatalogEntry } from "../catalog.js";
 import { keyIn, typeIn } from "../ids.js";
@@ -24,9 +24,7 @@ export function migratedCopy(
       recording.runOn(id, state, (view) => {
         const result = guard(() => migration(view, { key: keyIn(id) }));
         if (isPromise(result)) throw new TypeError("it must not be async");
-        // An assignment in an arrow function returns a part of the state, and `map` a list. Neither does any harm.
-        if ([OBJECT, MAP, SET, kindOf(state)].includes(kindOf(result)) && recording.held(result) === result)
-          throw new TypeError("it has returned a new state, but must change the one that it is given");
+        refuseReturnedState(recording, state, result);
       });
       encodeObject({ shape: number, alarms, state }, encodeLimited);
     } catch (error) {
