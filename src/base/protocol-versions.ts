@@ -48,6 +48,8 @@ export const SINCE = {
   readsWithPromise: 8,
   /** The receiver of a slow message tells its sender that it is arriving (E1). Only those two need to know this. */
   progressReports: 9,
+  /** Objects: an effect makes a refusal final before it acts on it (O11). */
+  finalRefusals: 9,
 } as const;
 
 /** The first release with each version. */

@@ -70,6 +70,19 @@ for (const shards of [1, 2]) {
       assert.deepEqual((await basket!.get("ada").inspect()).state, cart.initial);
     });
 
+    test("a node that is rolled back past a migration in force is not ready", async (t) => {
+      const { nodes, deploy, start } = await threeOf(t, { cart }, shards);
+      const newer = { cart: jsonObject({ ...cart, migrations: { 2() {} } }) };
+      for (const id of [2, 3]) await deploy(id, newer);
+      await nodes[0]!.close();
+      await nodes[1]!.objects.cart.get("ada").commands.add("tea");
+      const older = start({ cart }, { shards });
+      nodes[0] = older;
+      await until(() => older.status().alarms.some((alarm) => alarm.includes("newer program")));
+      await assert.rejects(older.ready({ signal: AbortSignal.timeout(1500) }), /lacks a migration/);
+      await deploy(1, newer);
+    });
+
     test("a release that has added a command is rolled back", async (t) => {
       const { drop: _, ...commands } = cart.commands;
       const { nodes, deploy } = await threeOf(t, { cart }, shards);

@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { describe, test } from "node:test";
+import { Script } from "node:vm";
 import { Registry } from "prom-client";
 import { until } from "../../test/support/until.js";
 import { type EffectContext, jsonObject, MachineMismatch, type ObjectContext, statusPage } from "./index.js";
@@ -202,13 +203,40 @@ test("an endless alarm is set aside until it is retried, and others like it get 
   const node = start({ wallet: walletWith((state, cents) => own(state, cents)) });
   const wallets = ["a", "b", "c"].map((key) => node.objects.wallet.get(key));
   await Promise.all(wallets.map(({ commands }) => commands.remind()));
-  await until(() => node.status().backlog?.alarms.failing === 3);
+  await until(() => node.status().alarms.some((alarm) => alarm.includes("set aside")));
+  assert.equal(node.status().backlog?.alarms.failing, 3);
   own = credit;
   await until(() => node.status().backlog?.alarms.failing === 1);
   const [work] = await all(node.pending());
-  assert.deepEqual([work!.isSetAside, work!.failures, await node.retry(work!)], [true, 1, true]);
+  assert.deepEqual([work!.isSetAside, work!.failures, await node.retry(work!)], [true, 2, true]);
+  assert.deepEqual(node.status().alarms, []);
   for (const { queries } of wallets) await until(async () => (await queries.cents()) === 1);
 });
+
+for (const [timeouts, outcome, cents] of [
+  [1, "keeps its place", 12],
+  [2, "is refused", 2],
+] as const) {
+  test(`a message that hits the time limit ${timeouts} times ${outcome}`, async (t) => {
+    const { start, faults } = await clusterOf(t);
+    let isStalled = false;
+    // The time is up at once, instead of after five seconds.
+    t.mock.method(Script.prototype, "runInContext", ({ work }: { work(): void }) => {
+      isStalled = false;
+      work();
+      if (isStalled) throw Object.assign(new Error("stalled"), { code: "ERR_SCRIPT_EXECUTION_TIMEOUT" });
+    });
+    const append = (state: Wallet, digit: number) => {
+      isStalled =
+        digit === 1 && faults.filter(({ text }) => text.includes("stopped after")).length < timeouts;
+      state.cents = 10 * state.cents + digit;
+    };
+    const node = start({ wallet: walletWith(append) });
+    await node.objects.wallet.get("ann").commands.pay([1, 2]);
+    await until(() => node.status().backlog?.messages.pending === 0);
+    assert.equal(await node.objects.wallet.get("bob").queries.cents(), cents);
+  });
+}
 
 test("a caller's node gives up its own run of a refused command", async (t) => {
   const { start } = await clusterOf(t, [1, 2]);

@@ -12,7 +12,7 @@ import { argumentOf, type TaskRun } from "../objects/machine/run/tasks.js";
 import type { CallTask, Task } from "../objects/machine/tasks.js";
 import { contentOf, type Message, messagesIn } from "../objects/store/message-records.js";
 import { decodeEffect } from "../objects/store/records.js";
-import type { Rows } from "../objects/store/store.js";
+import type { Rows } from "../objects/store/rows.js";
 import { commandOf, type Execution, textOf } from "./executions.js";
 import { literalOf } from "./literal.js";
 import { objectsIn } from "./object-program.js";

@@ -32,8 +32,6 @@ export class Cluster implements Surroundings {
   restartsFrozen = true;
   /** A disk has been full, so a call may be refused with `NoSpace`. */
   mayLackSpace = false;
-  /** Whether the operator looks after work that is set aside. */
-  retriesSetAside = true;
   /** `Surroundings` describes these three. */
   account: AccountRelease | null = null;
   refusedAccount: AccountRelease | null = null;

@@ -91,7 +91,10 @@ export class CountedRuns {
     const made = this.#made.get(name) ?? { draft: run.draft, tasks: [] };
     if (made.draft !== run.draft) this.#site.log.violate(`batchIds: two batches have the id ${run.batch}`);
     const invocations = this.#invocations.splice(0);
-    const isPutOff = result instanceof ObjectFailed && result.cause instanceof Overloaded;
+    const isStopped = invocations.some((invocation) => invocation.isStopped);
+    const isPutOff =
+      result instanceof ObjectFailed &&
+      (result.cause instanceof Overloaded || (isStopped && result.code === "MESSAGE_FAILED"));
     made.tasks.push({ task, result, invocations: isPutOff ? [] : invocations });
     for (const { action, before, release } of run.program.knowsSafeDeploys === false ? [] : invocations) {
       if (before.shape !== versionIn(release))
@@ -152,6 +155,8 @@ export class CountedRuns {
     else if (task.kind === "reviewPin" && task.isEffectPending)
       this.#model.reached.add("a result is kept longer for a pending effect");
     else if (task.kind === "forgetRefusal" && result === true) this.#model.forgetRefusal(task.call.once);
+    else if (task.kind === "keepRefusal" && result === true)
+      this.#model.reached.add("a refusal is kept, because its effect acts on it");
     else if ((task.kind === "cancel" || task.kind === "retry") && result === true)
       this.#onOperator(task.kind, task.work);
   }

@@ -29,8 +29,6 @@ export interface Execution extends Pick<Invocation, "text" | "now" | "version"> 
   readonly position: number;
   /** Among all executions. */
   readonly order: number;
-  /** It was refused in an attempt of an effect that has failed, so it may run again. */
-  isForgotten?: true;
 }
 
 export interface Call extends Address {
@@ -243,7 +241,7 @@ export class Model {
       () => `exactlyOnce: action ${action.id} runs more often than it was sent`,
     );
     const last = executions.at(-1);
-    if (last === undefined || last.isForgotten) return;
+    if (last === undefined) return;
     const ms = now - last.now;
     demand(ms >= ONCE_MS[type], () => `exactlyOnce: action ${action.id} runs again after ${ms} ms`);
     demand(
@@ -324,10 +322,8 @@ export class Model {
 
   /** The log has deleted the outcome that was kept under this `once`. */
   forgetRefusal(once: string): void {
-    const last = [...this.calls.values()].find((call) => call.once === once)?.executions.at(-1);
-    if (last === undefined) return;
-    demand(last.failure !== null, () => `exactlyOnce: the result for ${once} is forgotten`);
-    last.isForgotten = true;
+    // The effects of rooms and carts never fail with a refusal.
+    demand(this.otherEffects.has(once), () => `exactlyOnce: the outcome for ${once} is forgotten`);
     this.reached.add("a refusal is forgotten when its effect fails");
   }
 

@@ -51,12 +51,16 @@ export async function cancelSome(cluster: Cluster): Promise<void> {
     if (cluster.serving.length > 0) cancelOne(cluster, dice.pick(cluster.serving)).catch(log.fail);
 }
 
-/** Retries the work that is set aside, for ever. Nothing else would run it. */
+/** Retries the slow commands that are set aside, for ever. All other work of rooms and carts must finish unaided. */
 export async function retrySetAside(cluster: Cluster): Promise<void> {
   const retryAll = async (running: Running): Promise<void> => {
     for (const work of await listed(running, { failing: true })) {
-      if (work.isSetAside && cluster.retriesSetAside && (await running.node.retry(work)))
-        cluster.model.reached.add("work that was set aside is retried");
+      if (!work.isSetAside || work.type === "account") continue;
+      demand(
+        work.kind !== "effect" && actionIn(work.name, work.argument).slowness !== undefined,
+        () => `innocentFinishes: ${describeWork(workOf(work))} is set aside: ${work.error}`,
+      );
+      await running.node.retry(work);
     }
   };
   for (const { log } = cluster.site; ; await log.sleep(3000))

@@ -51,7 +51,8 @@ const COMMON = [
   "a dead letter is retried after a rollback",
   "a refusal is forgotten when its effect fails",
   "a command that kills leaders is set aside",
-  "work that was set aside is retried",
+  "an innocent effect is paused in a crash loop",
+  "a refusal is kept, because its effect acts on it",
   "a type is deleted, and its name is used again",
   "a query of an older program is answered by a newer one",
 ] as const;

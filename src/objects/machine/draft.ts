@@ -3,7 +3,8 @@
 import { Renewal } from "../../base/renewal.js";
 import type { TableName } from "../store/database.js";
 import { decodeObject, encodeObject, type ObjectValue } from "../store/records.js";
-import type { ObjectStore, Rows } from "../store/store.js";
+import type { Rows } from "../store/rows.js";
+import type { ObjectStore } from "../store/store.js";
 import { type Row, rowOf } from "../store/table.js";
 import type { CallSessions } from "./call-sessions.js";
 

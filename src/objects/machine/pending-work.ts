@@ -19,7 +19,7 @@ export interface PendingWork {
   readonly error: string | null;
   /** The sender of a message. */
   readonly from: { readonly type: string; readonly key: string } | null;
-  /** Set if it has hit the time limit, or leaders have died while they ran it. Only `retry` runs it again. */
+  /** Set if it has hit the time limit twice in a row, or has killed leaders. Only `retry` runs it again. */
   readonly isSetAside?: true;
 }
 

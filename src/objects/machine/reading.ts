@@ -1,7 +1,7 @@
 // Reads one object. If its shape is older than the program expects, a copy is migrated, and the state stays as it is.
 import { assert } from "../../base/assert.js";
 import { type QueryContext, stateIn } from "../../library/for-products/machines.js";
-import type { Rows } from "../store/store.js";
+import type { Rows } from "../store/rows.js";
 import { type CatalogEntry, shapeOf } from "./catalog.js";
 import { keyIn, typeIn } from "./ids.js";
 import type { ObjectQueryContext } from "./json-object.js";

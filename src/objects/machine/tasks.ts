@@ -69,12 +69,14 @@ export type RemoteTask =
   // The rest needs protocol version 8.
   /** Makes failing work or a dead letter due now. Its result says whether there was such work. */
   | { readonly kind: "retry"; readonly work: WorkName }
-  /** Its result says whether a refusal was kept for that call. */
+  /** Its result says whether the refusal of that call was deleted. */
   | { readonly kind: "forgetRefusal"; readonly call: Omit<Call, "argument"> }
   /** The leader that has begun this effect has survived it. */
   | { readonly kind: "effectSurvived"; readonly id: string }
   /** Takes `onRefused` from some messages in an inbox that a type has sent. Returns whether it found any. */
-  | { readonly kind: "orphan"; readonly type: string; readonly inbox: string };
+  | { readonly kind: "orphan"; readonly type: string; readonly inbox: string }
+  /** Needs protocol version 9. Its result says whether that call still has a refusal, which is now final. */
+  | { readonly kind: "keepRefusal"; readonly call: Omit<Call, "argument"> };
 
 /** An object's alarms, or its inbox. */
 export interface WorkSource {
@@ -97,7 +99,7 @@ export type Task =
   | { readonly kind: "receive"; readonly id: string; readonly failures: number }
   /** See `run/attempts.ts`. The result of the first is a `Verdict`. */
   | { readonly kind: "beginAttempt" | "endAttempt"; readonly source: WorkSource }
-  /** Its result is the `ObjectFailed` to report if the effect is set aside, or null. */
+  /** Its result is the `ObjectFailed` to report if the effect is paused, or null. */
   | { readonly kind: "beginEffect"; readonly id: string }
   | { readonly kind: "dropNote"; readonly id: string }
   | { readonly kind: "effectDone"; readonly id: string }

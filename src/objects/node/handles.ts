@@ -25,7 +25,7 @@ import type { Call } from "../machine/operations.js";
 import type { ObjectInspection } from "../machine/pending-work.js";
 import type { Page } from "../machine/reading.js";
 import type { Backend, Cluster } from "./backend.js";
-import { notingRefusal } from "./effect-calls.js";
+import { EffectCalls } from "./effect-calls.js";
 
 export interface CommandOptions {
   /**
@@ -124,7 +124,8 @@ function call(
 ): Promise<unknown> {
   try {
     const checked = checkedCall(type, given, options);
-    return notingRefusal(cluster, checked, cluster.call(type.name, checked, options?.signal));
+    const send = (): Promise<unknown> => cluster.call(type.name, checked, options?.signal);
+    return EffectCalls.of(cluster, checked)?.call(checked, send) ?? send();
   } catch (error) {
     return Promise.reject(error);
   }

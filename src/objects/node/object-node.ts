@@ -20,8 +20,10 @@ import { CatalogKeeper, missingCommands } from "./catalog-keeper.js";
 import type { ForgetInPlan } from "./delete-type.js";
 import { behindAlarms } from "./deploys/fitting-leader.js";
 import { mismatchIn } from "./deploys/program-check.js";
+import { ProgramReadiness } from "./deploys/program-readiness.js";
 import { Group } from "./group.js";
 import { collectionOf, type ObjectCollection } from "./handles.js";
+import { heldWorkAlarms } from "./held-work-alarms.js";
 import { takeDuties } from "./leader/duties.js";
 import { lostTypeAlarms } from "./lost-type-alarms.js";
 import { checkSnapshotOptions, type NodeSnapshot, type SnapshotOptions } from "./node-snapshot.js";
@@ -160,6 +162,7 @@ export function nodeOf<Types extends ObjectTypes>(
   const control = controlOf(embed(replica, parts));
   takeDuties(group, backend);
   void reclaimSpace(group);
+  const program = new ProgramReadiness(group);
   let settled: Promise<void> | undefined;
   const ready: Control["ready"] = async (options) => {
     await control.ready(options);
@@ -170,15 +173,17 @@ export function nodeOf<Types extends ObjectTypes>(
     await settled;
     // Either the node stops, or a later catalog fits.
     await waitUntil(replica, () => mismatchIn(objects) === null, { signal: options?.signal });
+    if (mismatchIn(objects) === null) await program.ready(options?.signal);
     const failure = replica.failure ?? mismatchIn(objects);
     if (failure !== null) throw failure;
+    if (objects.fit === "behind") replica.checkOpen();
   };
   const status: Control["status"] = () => {
     const { alarms, ...rest } = control.status();
     const backlog = group.look(backlogOf);
     return {
       ...rest,
-      alarms: [...alarms, ...lostTypeAlarms(group), ...behindAlarms(group)],
+      alarms: [...alarms, ...lostTypeAlarms(group), ...behindAlarms(group), ...heldWorkAlarms(group)],
       ...(backlog && { backlog }),
     };
   };

@@ -3,8 +3,11 @@ import { checkSignal, untilCanceled } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { Unavailable } from "../../library/for-products/errors.js";
 import { type ReadyOptions, waitUntil } from "../../library/for-products/replicas.js";
+import type { Types } from "../machine/object-type.js";
+import { LACKS_MIGRATION } from "../node/deploys/program-readiness.js";
 import type { Control } from "../node/object-node.js";
-import { hasMajority, ownFacts, servingAmong, type View, votersOf } from "./mesh/view.js";
+import { shardsAheadOf } from "./mesh/early-migrations.js";
+import { hasMajority, ownFacts, type ShardView, servingAmong, type View, votersOf } from "./mesh/view.js";
 import { hasArrived } from "./placement/arrival.js";
 import type { Router } from "./routing/router.js";
 import { disagreements } from "./status.js";
@@ -23,16 +26,26 @@ const NOT_ARRIVED =
 export class Readiness {
   readonly #control: Control;
   readonly #router: Router;
+  readonly #types: Types;
   readonly #listed: Promise<void>;
   #hasStartedEmpty = false;
   #isNewWithoutList = false;
   /** What it has once done counts until it stops. Otherwise a probe would fail on all nodes during a repair. */
   #hasDoneItsPart = false;
+  /** Its program has once had the migrations of all shards, so it was not started by a rollback (O10). */
+  #hasFitted = false;
 
   /** `ownCopies` are the folders that the node has at its start. */
-  constructor(control: Control, router: Router, ownCopies: Promise<readonly string[]>) {
+  constructor(control: Control, router: Router, types: Types, ownCopies: Promise<readonly string[]>) {
     this.#control = control;
     this.#router = router;
+    this.#types = types;
+    const stopObserving = router.waiters.observe(() => {
+      const { view } = router;
+      this.#hasFitted ||=
+        view.stage === "formed" && isComplete(view) && shardsAheadOf(types, view).length === 0;
+      if (this.#hasFitted) stopObserving();
+    });
     // If the folder cannot be read, the start reports why.
     this.#listed = Promise.allSettled([ownCopies]).then(([found]) => {
       this.#hasStartedEmpty = found.status === "fulfilled" && found.value.length === 0;
@@ -64,6 +77,7 @@ export class Readiness {
     if (router.failure !== null) throw router.failure;
     router.checkOpen();
     this.#hasDoneItsPart = true;
+    this.#hasFitted = true;
   }
 
   /** Also resolves when the node has stopped. After the signal, it never settles. */
@@ -81,6 +95,8 @@ export class Readiness {
   #obstacle(): string | null {
     const { view, ways } = this.#router;
     if (view.stage !== "formed") return NOT_FORMED;
+    if (shardsAheadOf(this.#types, view).some((shard) => !this.#hasFitted || !hasFittingCopy(shard)))
+      return LACKS_MIGRATION;
     // Not every shard is needed, because the others serve without it.
     if (!hasStarted(view) || ways.every(({ problem }) => problem !== null)) return NOT_SERVING;
     if (this.#hasDoneItsPart) return null;
@@ -96,6 +112,10 @@ export class Readiness {
     if (lacking === undefined) return null;
     return `its copy of shard ${lacking.shard} does not serve yet; if that lasts, see the alarms in its status`;
   }
+}
+
+function hasFittingCopy({ copies }: ShardView): boolean {
+  return copies.some(({ isServing, lacksMigration }) => isServing && !lacksMigration);
 }
 
 function hasStarted(view: View): boolean {

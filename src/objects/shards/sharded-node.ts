@@ -32,7 +32,7 @@ export function shardedNode<Given extends ObjectTypes>(
   if (metrics)
     for (const add of [addShardMetrics, addBacklogMetrics])
       add(metrics, { status, isOpen: () => router.isOpen });
-  const readiness = new Readiness(control, router, folders.list(join(dataDir, SHARDS_NAME)));
+  const readiness = new Readiness(control, router, types, folders.list(join(dataDir, SHARDS_NAME)));
   return withObjects(
     {
       ...control,

@@ -2,7 +2,7 @@
 // fields are a stored format.
 import { stateBytes, stateIn } from "../../library/for-products/machines.js";
 import type { TableName } from "./database.js";
-import type { Rows } from "./store.js";
+import type { Rows } from "./rows.js";
 
 export interface Message {
   /** Unique, like that of an effect. */
@@ -51,6 +51,10 @@ export interface Failure {
   readonly error: string;
   /** It is not retried until an operator asks for that (O12). */
   readonly isSetAside?: true;
+  /** The last attempt of this alarm or message has hit the final time limit. */
+  readonly hasTimedOut?: true;
+  /** How often in a row this effect has been paused, because its leader has died. */
+  readonly pauses?: number;
 }
 
 /** A note with a message that was refused, and had no `onRefused` (O11). */
@@ -76,6 +80,8 @@ export interface Pin {
   readonly result: string;
   /** With which the ids of these effects begin. */
   readonly effects: readonly string[];
+  /** The result is a refusal on which an effect may have acted (O11). */
+  readonly isFinal?: true;
 }
 
 /** A note on the messages that a shard has accepted from another. */

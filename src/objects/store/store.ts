@@ -5,8 +5,10 @@
 import { bytesEqual } from "../../base/bytes.js";
 import { Cache } from "./cache.js";
 import type { ObjectDatabase, TableName } from "./database.js";
+import { HeldWork } from "./held-work.js";
 import type { StoredObject } from "./object-table.js";
 import { decodeEffect, decodeObject, type Effect, type ObjectValue } from "./records.js";
+import type { Rows } from "./rows.js";
 import { type Row, rowOf } from "./table.js";
 
 /** A larger object counts as several in the cache. */
@@ -15,14 +17,6 @@ const CACHE_UNIT_BYTES = 512;
 const NATIVE_COMPARISON_BYTES = 64;
 const NOTHING = new Uint8Array(0);
 
-/** Reads rows: of the store, or of a draft on top of it. */
-export interface Rows {
-  /** Valid until the next change. */
-  row(table: TableName, id: string): Row | null;
-  /** Null if the object does not exist. */
-  get(id: string): ObjectValue | null;
-}
-
 export class ObjectStore implements Rows {
   readonly database: ObjectDatabase;
   /** It also has objects that are known not to exist. */
@@ -30,6 +24,7 @@ export class ObjectStore implements Rows {
   readonly #cacheSize: () => number;
   /** What `count` returns, by table. A table is counted when it is first asked for. */
   readonly #counts = new Map<TableName, number>();
+  #held: HeldWork | null = null;
   /** The sum of the checksums of all rows except results, and of the ids of all results that were ever kept. */
   digest: number;
 
@@ -100,6 +95,7 @@ export class ObjectStore implements Rows {
 
   #account(table: TableName, old: Row | null, row: Row | null): void {
     this.digest = (this.digest - (old?.sum ?? 0) + (row?.sum ?? 0)) | 0;
+    if (table === "notes") this.#held?.onWritten(old, row);
     const count = this.#counts.get(table);
     const counts = (one: Row | null): number =>
       Number(one !== null && (table !== "objects" || one.due !== null));
@@ -114,6 +110,11 @@ export class ObjectStore implements Rows {
       (table === "objects" ? database.objects.rows.countDue() : database[table].countIds(""));
     this.#counts.set(table, count);
     return count;
+  }
+
+  get held(): HeldWork {
+    this.#held ??= new HeldWork(this.database.notes);
+    return this.#held;
   }
 
   effect(id: string): Effect | null {

@@ -156,6 +156,12 @@ export class Table {
     return this.#all(sql, prefix, after, `${prefix}\x80`, limit);
   }
 
+  /** The ids whose records contain this ASCII text. `prefix` is as for `countIds`. */
+  idsWith(prefix: string, text: string): string[] {
+    const sql = `SELECT id, ${this.#entries("id")} WHERE id >= ? AND id < ? AND instr(record, CAST(? AS BLOB))`;
+    return this.#all<Pick<Row, "id">>(sql, prefix, `${prefix}\x80`, text).map(({ id }) => id);
+  }
+
   /** The times of up to `limit` rows whose ids follow `after`, in the order of `ids`. */
   timesAfter(after: string, limit: number): Pick<Row, "id" | "due">[] {
     return this.#all(`SELECT id, due, ${this.#entries("id")} WHERE id > ? ORDER BY id LIMIT ?`, after, limit);

@@ -1,6 +1,7 @@
 // The type that the careless developer keeps changing. It runs beside the rooms, but outside the model, because only
 // the sum of its money and the shapes of its states matter.
 import {
+  CommandRefused,
   type EffectContext,
   jsonObject,
   type ObjectContext,
@@ -12,8 +13,8 @@ export const ACCOUNTS = ["ann", "bob", "cy", "di"];
 export interface AccountRelease {
   /** Each renames the field that has the money. */
   readonly migrations: readonly number[];
-  /** `typo` and `crash` are in the command `credit`, and `crash` is in the effect too. */
-  readonly bug?: "typo" | "crash" | "migration";
+  /** `typo` and `crash` are in the command `credit`, and `crash` is in the effect `charge` too, like `hang`. */
+  readonly bug?: "typo" | "crash" | "hang" | "migration";
 }
 
 export interface AccountObserver {
@@ -70,6 +71,7 @@ export function accountOf({ migrations, bug }: AccountRelease, observer: Account
       },
       refund: (state: State, { message }: Refusal<number>) => deposit(state, message.argument),
       topUp: (_state: State, cents: number, { effect }: ObjectContext) => effect("charge", cents),
+      claim: (_state: State, cents: number, { effect }: ObjectContext) => effect("settle", cents),
       remind: (_state: State, ms: number, { schedule, now }: ObjectContext) =>
         schedule("credit", now + ms, 0),
     },
@@ -77,11 +79,21 @@ export function accountOf({ migrations, bug }: AccountRelease, observer: Account
     effects: {
       charge(cents: number, { key, id, objects }: EffectContext) {
         observer.onEffect(id);
-        if (bug === "crash") {
-          observer.onCrash();
-          return new Promise(() => {});
-        }
+        if (bug === "crash") observer.onCrash();
+        if (bug === "crash" || bug === "hang") return new Promise(() => {});
         return objects.account.get(key).commands.credit(cents, { once: id });
+      },
+      /** Makes up for a refusal, and goes on failing until the typo is gone. */
+      async settle(cents: number, { key, id, objects }: EffectContext) {
+        observer.onEffect(id);
+        const { commands } = objects.account.get(key);
+        try {
+          await commands.credit(cents, { once: id });
+        } catch (error) {
+          if (!(error instanceof CommandRefused)) throw error;
+          await commands.deposit(cents, { once: id });
+          if (bug === "typo") throw error;
+        }
       },
     },
   });

@@ -69,11 +69,15 @@ export class Bank {
   }
 
   /** It takes effect once. */
-  async call(key: string, command: "deposit" | "topUp" | "pay" | "remind", argument: unknown): Promise<void> {
+  async call(
+    key: string,
+    command: "deposit" | "topUp" | "claim" | "pay" | "remind",
+    argument: unknown,
+  ): Promise<void> {
     this.#calls += 1;
     const once = `call ${this.#calls}`;
     await this.insist((node) => node.objects.account.get(key).commands[command](argument as never, { once }));
-    if (command === "deposit" || command === "topUp") this.cents += argument as number;
+    if (command !== "pay" && command !== "remind") this.cents += argument as number;
   }
 
   /** Begins from nothing, with the same ids for `once` as the first time. */

@@ -15,6 +15,7 @@ const SAVED_MS = 4000;
 /** One leader without a suspicion, one with the work among others, and two with that work alone. */
 const MOST_CRASHES = 4;
 const MOST_CRASHES_BY_EFFECT = 5;
+const FIRST_PAUSE_MS = 60_000;
 
 function withFaults({ cluster }: Bank, work: Promise<unknown>): Promise<unknown> {
   const length = cluster.site.dice.below(3);
@@ -70,6 +71,7 @@ async function rollBackTypo(bank: Bank): Promise<void> {
   const thereAndBack = async (): Promise<void> => {
     await bank.deploy({ migrations: [], bug: "typo" });
     await bank.call("ann", "topUp", 5);
+    await bank.call("bob", "claim", 3);
     await Promise.all(Array.from({ length: 8 }, () => bank.use()));
     await bank.deploy({ migrations: [] });
   };
@@ -86,23 +88,41 @@ async function rollBackTypo(bank: Bank): Promise<void> {
 async function rollBackCrash(bank: Bank): Promise<void> {
   const { cluster } = bank;
   await bank.deploy({ migrations: [], bug: "crash" });
-  cluster.retriesSetAside = false;
   const command = cluster.site.dice.pick(["remind", "topUp", "pay"] as const);
   const mostCrashes = command === "topUp" ? MOST_CRASHES_BY_EFFECT : MOST_CRASHES;
   if (command !== "pay") await bank.call("ann", command, 100);
   else await bank.call("ann", "pay", { to: "bob", cents: 7, wantsRefund: true });
-  const isSetAside = async (): Promise<boolean> => {
+  const isHeld = async (): Promise<boolean> => {
     demand(
       cluster.crashes <= mostCrashes,
       () => `costsItsObject: one command has killed ${cluster.crashes} leaders`,
     );
     await cluster.site.log.sleep(500);
-    return (await bank.pending({ failing: true })).some((work) => work.isSetAside);
+    return (await bank.pending({ failing: true })).some((work) => work.isSetAside || work.kind === "effect");
   };
-  await cluster.until(isSetAside, () => "costsItsObject: a command that kills leaders is not set aside");
+  await cluster.until(isHeld, () => "costsItsObject: a command that kills leaders is not set aside");
+  await cluster.until(
+    () => cluster.serving.some(({ node }) => /are (set aside|paused)/.test(node.status().alarms.join())),
+    () => "showsWork: no node has an alarm for the work that is held back",
+  );
   await bank.deploy({ migrations: [] });
-  cluster.retriesSetAside = true;
+  for (const work of await bank.pending({ failing: true })) await bank.insist((node) => node.retry(work));
   cluster.model.reached.add("a command that kills leaders is set aside");
+}
+
+/** A bug outside the objects ends all processes again and again, while an effect waits. Nobody retries it. */
+async function rollBackCrashLoop(bank: Bank): Promise<void> {
+  const { cluster } = bank;
+  const { log } = cluster.site;
+  await bank.deploy({ migrations: [], bug: "hang" });
+  await bank.call("ann", "topUp", 5);
+  while ((await bank.pending({ failing: true })).length === 0) {
+    for (const machine of cluster.machines) machine.stop(false);
+    await log.sleep(AWAY_MS);
+  }
+  await bank.deploy({ migrations: [] });
+  await log.sleep(FIRST_PAUSE_MS);
+  cluster.model.reached.add("an innocent effect is paused in a crash loop");
 }
 
 /** The type is deleted with a migration, kept results, and messages that would be refunded. */
@@ -133,7 +153,14 @@ async function deleteAndBringBack(bank: Bank): Promise<void> {
   cluster.model.reached.add("a type is deleted, and its name is used again");
 }
 
-const STORIES = { renameField, mergeLate, rollBackTypo, rollBackCrash, deleteAndBringBack };
+const STORIES = {
+  renameField,
+  mergeLate,
+  rollBackTypo,
+  rollBackCrash,
+  rollBackCrashLoop,
+  deleteAndBringBack,
+};
 
 /** In a cluster at rest. It is at rest again afterwards. */
 export async function developCarelessly(cluster: Cluster): Promise<void> {
@@ -144,6 +171,7 @@ export async function developCarelessly(cluster: Cluster): Promise<void> {
     mergeLate: 2,
     rollBackTypo: 2,
     rollBackCrash: 2,
+    rollBackCrashLoop: 1,
     deleteAndBringBack: 2,
   });
   log.tell("-", `the developer's story: ${name}`);

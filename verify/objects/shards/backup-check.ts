@@ -185,10 +185,7 @@ export class BackupCheck {
       if (type === "cart" && row?.due !== null) continue;
       const kept = row && JSON.stringify(stateIn(row.record));
       const execution = executions.findLast(({ text }) => action.isTooLarge || kept?.includes(text));
-      const mustBeKept =
-        !executions.some(({ isForgotten }) => isForgotten) &&
-        this.#answered.includes(call) &&
-        !this.#least.has(idOf(type, key));
+      const mustBeKept = this.#answered.includes(call) && !this.#least.has(idOf(type, key));
       demand(
         kept === null ? !mustBeKept && !actions.includes(action.id) : execution !== undefined,
         () => `backsUp: action ${action.id} has the result ${kept}, not ${executions[0]?.text}`,

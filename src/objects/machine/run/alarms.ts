@@ -3,9 +3,11 @@ import { copyOf } from "../../../library/for-products/machines.js";
 import type { Alarm } from "../../store/records.js";
 import { ObjectFailed, SET_ASIDE } from "../object-failed.js";
 import type { DueAlarm } from "../operations.js";
+import type { WorkName } from "../tasks.js";
 import { withAlarm } from "./command-context.js";
 import { NO_ALARMS, prepare, runCommand } from "./commands.js";
-import { noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
+import { isTimeout, noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
+import { retrying } from "./limits.js";
 import { isInterruption, NotRun, type Run, retryAt } from "./run.js";
 
 /** Returns what is to be reported. */
@@ -16,24 +18,27 @@ export function runAlarm(run: Run, { id, time: dueBy, only }: DueAlarm): ObjectF
   if (alarm === null) return null;
   const { command } = alarm;
   const others = (run.draft.get(id)?.alarms ?? NO_ALARMS).slice(1);
+  const work: WorkName = { kind: "alarm", object: id, id: command };
+  const attempt = alarm.failures === 0 ? run : retrying(run, work);
   try {
-    prepare(run, id, command);
-    runCommand(run, { id, command, argument: copyOf(alarm.argument), alarm: { others, time } }, () => {});
+    prepare(attempt, id, command);
+    runCommand(attempt, { id, command, argument: copyOf(alarm.argument), alarm: { others, time } }, () => {});
     return null;
   } catch (error) {
     if (isInterruption(error)) throw error;
     const cause = error instanceof NotRun ? error.cause : error;
     const failure = failAlarm(run, { id, time }, command, cause);
     const isOfMigration = error instanceof NotRun && cause instanceof ObjectFailed;
-    return isOfMigration && !setsAside(run, cause) ? cause : failure;
+    return isOfMigration && !isTimeout(cause) ? cause : failure;
   }
 }
 
 /** Puts off the object's first alarm, which is due and has this command. Returns what is to be reported. */
 export function failAlarm(run: Run, due: DueAlarm, command: string, cause: unknown): ObjectFailed {
-  const isSetAside = setsAside(run, cause);
+  const work: WorkName = { kind: "alarm", object: due.id, id: command };
+  const isSetAside = setsAside(run, work, cause);
   postpone(run, due, isSetAside);
-  noteFailure(run, { kind: "alarm", object: due.id, id: command }, cause);
+  noteFailure(run, work, cause);
   return new ObjectFailed(
     "ALARM_FAILED",
     due.id,

@@ -1,4 +1,4 @@
-// Finds work that kills its leader, which no time limit prevents. A dead leader cannot say why it has
+// Finds alarms and messages that kill their leader, which no time limit prevents. A dead leader cannot say why it has
 // died, so it notes in the log what it is about to run, and deletes the note afterwards.
 // Rule: work is set aside only if two leaders have died with no other suspect, the last under a reservation (O12).
 import {
@@ -9,22 +9,13 @@ import {
   noteOf,
   recordOf,
 } from "../../store/message-records.js";
-import { decodeEffect } from "../../store/records.js";
-import type { Rows } from "../../store/store.js";
 import type { Draft } from "../draft.js";
-import { ObjectFailed, SET_ASIDE } from "../object-failed.js";
+import type { ObjectFailed } from "../object-failed.js";
 import type { Task, WorkSource } from "../tasks.js";
 import { failAlarm } from "./alarms.js";
-import { retryEffect } from "./effects.js";
 import { KilledLeaders } from "./failures.js";
 import { blockInbox } from "./messages.js";
 import { LONGEST_RETRY_MS, type Run } from "./run.js";
-
-/**
- * An effect takes too long for a reservation, so it has no such proof against it. This is more than the leaders that a
- * rolling deploy of three copies stops.
- */
-const MOST_LOST_EFFECT_ATTEMPTS = 4;
 
 /** How the work is to run: in a batch with others, or under a reservation. An error reports that it is set aside. */
 export type Verdict = "together" | "alone" | ObjectFailed;
@@ -93,34 +84,4 @@ export function noteReservation(draft: Draft, task: Task): void {
   if (attempts === null) return;
   const reservedFor = nextWorkOf(draft, source)?.name ?? null;
   draft.put("notes", id, draft.row("notes", id)?.due ?? null, recordOf({ ...attempts, reservedFor }));
-}
-
-/** How many leaders in a row have begun the effect, and have not survived it. */
-export function lostAttemptsOf(rows: Rows, effect: string): number {
-  return noteOf<Attempts>(rows, ATTEMPTS_PREFIX + effect)?.count ?? 0;
-}
-
-/** Returns what is to be reported if the effect is set aside instead. */
-export function beginEffect(run: Run, id: string): ObjectFailed | null {
-  const { draft, time } = run;
-  const count = lostAttemptsOf(draft, id);
-  const row = draft.row("effects", id);
-  if (row === null || count < MOST_LOST_EFFECT_ATTEMPTS) {
-    draft.put(
-      "notes",
-      ATTEMPTS_PREFIX + id,
-      time + LONGEST_RETRY_MS,
-      recordOf({ count: count + 1, reservedFor: null }),
-    );
-    return null;
-  }
-  const { object, name } = decodeEffect(row.record);
-  const cause = new KilledLeaders();
-  draft.delete("notes", ATTEMPTS_PREFIX + id);
-  retryEffect(run, { id, time }, cause);
-  return new ObjectFailed("EFFECT_FAILED", object, `the effect ${name}`, cause, SET_ASIDE);
-}
-
-export function effectSurvived({ draft }: Run, id: string): void {
-  draft.delete("notes", ATTEMPTS_PREFIX + id);
 }

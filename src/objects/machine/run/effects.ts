@@ -1,7 +1,7 @@
 // Records how an attempt of an effect has ended.
 import { decodeEffect, encodeEffect } from "../../store/records.js";
 import type { FailedEffect } from "../operations.js";
-import { forgetFailure, noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
+import { forgetFailure, noteFailure } from "./failures.js";
 import { type Run, retryAt } from "./run.js";
 
 /** Returns whether it was pending. */
@@ -19,7 +19,7 @@ export function retryEffect(run: Run, { id, time }: FailedEffect, error: unknown
   if (row === null) return;
   const effect = decodeEffect(row.record);
   const { object, failures } = effect;
-  const due = setsAside(run, error) ? SET_ASIDE_UNTIL : retryAt(time, failures);
+  const due = retryAt(time, failures);
   run.draft.put("effects", id, due, encodeEffect({ ...effect, failures: failures + 1 }));
   noteFailure(run, { kind: "effect", object, id }, error);
 }

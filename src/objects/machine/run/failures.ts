@@ -1,6 +1,6 @@
 // The notes on alarms, effects and messages that fail, so that an operator can find them. Synod 0.4.0 has none.
 import { messageOf } from "../../../base/thrown.js";
-import { failureIdOf, recordOf } from "../../store/message-records.js";
+import { type Failure, failureIdOf, noteOf, recordOf } from "../../store/message-records.js";
 import type { Alarm } from "../../store/records.js";
 import { ObjectFailed } from "../object-failed.js";
 import type { WorkName } from "../tasks.js";
@@ -18,10 +18,20 @@ export class KilledLeaders extends Error {
   readonly code = "KILLED_LEADERS";
 }
 
-/** Whether work that has failed with this error would harm other objects if it were retried by itself (O12). */
-export function setsAside({ program }: Run, thrown: unknown): boolean {
-  const cause = thrown instanceof ObjectFailed ? thrown.cause : thrown;
-  return program.knowsSafeDeploys && (cause instanceof TookTooLong || cause instanceof KilledLeaders);
+export function isTimeout(thrown: unknown): boolean {
+  return (thrown instanceof ObjectFailed ? thrown.cause : thrown) instanceof TookTooLong;
+}
+
+export function hasTimedOut({ draft, isLogged }: Run, work: WorkName): boolean {
+  return !isLogged && noteOf<Failure>(draft, failureIdOf(work))?.hasTimedOut === true;
+}
+
+/**
+ * Whether this error proves that an alarm or a message would harm other objects if it were retried (O12). One timeout
+ * does not, because the whole machine may have stalled.
+ */
+export function setsAside(run: Run, work: WorkName, thrown: unknown): boolean {
+  return thrown instanceof KilledLeaders || (isTimeout(thrown) && hasTimedOut(run, work));
 }
 
 export function errorTextOf(thrown: unknown): string {
@@ -30,8 +40,13 @@ export function errorTextOf(thrown: unknown): string {
 
 export function noteFailure(run: Run, work: WorkName, thrown: unknown): void {
   if (run.isLogged) return;
-  const isSetAside = setsAside(run, thrown);
-  const failure = { ...work, error: errorTextOf(thrown), ...(isSetAside && { isSetAside }) };
+  const isSetAside = setsAside(run, work, thrown);
+  const failure: Failure = {
+    ...work,
+    error: errorTextOf(thrown),
+    ...(isSetAside && { isSetAside }),
+    ...(isTimeout(thrown) && { hasTimedOut: true }),
+  };
   run.draft.put("notes", failureIdOf(work), null, recordOf(failure));
 }
 

@@ -5,11 +5,18 @@ import { Overloaded } from "../../../library/for-products/errors.js";
 import { stateBytes } from "../../../library/for-products/machines.js";
 import { STOPPED_PREFIX } from "../../store/message-records.js";
 import { typeIn } from "../ids.js";
+import type { WorkName } from "../tasks.js";
 import { TookTooLong, within } from "../time-limit.js";
+import { hasTimedOut } from "./failures.js";
 import { LONGEST_RETRY_MS, NeedsMoreTime, NotRun, type Run } from "./run.js";
 
-/** In final limits: so an endless command takes less than a tenth of its shard's time. */
+/** In final limits: so an endless command takes, with its second chance, a seventh of its shard's time. */
 const CURBED_LIMITS = 12;
+
+/** The run for an alarm or a message that has failed before. */
+export function retrying(run: Run, work: WorkName): Run {
+  return hasTimedOut(run, work) ? { ...run, isSecondChance: true } : run;
+}
 
 /** Calls a function of the program on a state of object `id`, within the time limit of `command`. */
 export function limited<T>(run: Run, id: string, command: string, work: () => T): T {
@@ -20,7 +27,7 @@ export function limited<T>(run: Run, id: string, command: string, work: () => T)
   const note = `${STOPPED_PREFIX}${typeIn(id)} ${command}`;
   const curbedForMs = (draft.row("notes", note)?.due ?? 0) - time;
   // A note from a wrong clock must not last for years.
-  const isCurbed = curbedForMs > 0 && curbedForMs <= LONGEST_RETRY_MS;
+  const isCurbed = !run.isSecondChance && curbedForMs > 0 && curbedForMs <= LONGEST_RETRY_MS;
   try {
     return within(program.stopwatch, isCurbed ? shortMs : (finalMs ?? shortMs), work);
   } catch (error) {
@@ -29,8 +36,7 @@ export function limited<T>(run: Run, id: string, command: string, work: () => T)
     draft.reload(id);
     if (isCurbed) throw new NotRun(curbed(typeIn(id), command, shortMs));
     if (finalMs === null) throw new NeedsMoreTime();
-    if (program.knowsSafeDeploys)
-      draft.put("notes", note, Math.ceil(time + CURBED_LIMITS * finalMs), stateBytes({}));
+    draft.put("notes", note, Math.ceil(time + CURBED_LIMITS * finalMs), stateBytes({}));
     throw error;
   }
 }

@@ -20,9 +20,17 @@ import { refusalFields } from "../formats/value.js";
 import { describeId, keyIn, typeIn } from "../ids.js";
 import type { Refusal } from "../json-object.js";
 import { KEPT_AS_DEAD_LETTER, ObjectFailed, SET_ASIDE } from "../object-failed.js";
-import type { FullInboxes, Fullness, Parcel } from "../tasks.js";
+import type { FullInboxes, Fullness, Parcel, WorkName } from "../tasks.js";
 import { prepare, runCommand } from "./commands.js";
-import { errorTextOf, forgetFailure, noteFailure, SET_ASIDE_UNTIL, setsAside } from "./failures.js";
+import {
+  errorTextOf,
+  forgetFailure,
+  isTimeout,
+  noteFailure,
+  SET_ASIDE_UNTIL,
+  setsAside,
+} from "./failures.js";
+import { retrying } from "./limits.js";
 import { append, fullnessOf, NoRoom, post, takeOut } from "./queues.js";
 import { isInterruption, NotRun, newId, type Run, retryAt } from "./run.js";
 
@@ -67,14 +75,17 @@ export function receive(run: Run, id: string, mostFailures: number): ObjectFaile
   assert(queued !== undefined, "an empty inbox is deleted");
   const { message } = queued;
   const { command } = message;
+  const attempt = inbox.failures === 0 ? run : retrying(run, { kind: "message", object: id, id: message.id });
   try {
-    prepare(run, id, command);
-    runCommand(run, { id, command, argument: copyOf(message.argument), isMessage: true }, () => {});
+    prepare(attempt, id, command);
+    runCommand(attempt, { id, command, argument: copyOf(message.argument), isMessage: true }, () => {});
     removeFromInbox(run, queued);
     return null;
   } catch (error) {
     if (isInterruption(error)) throw error;
-    if (error instanceof NotRun || message.isReturn) return blockInbox(run, inbox, message, error);
+    const isFirstTimeout = isTimeout(error) && !attempt.isSecondChance;
+    if (isFirstTimeout || error instanceof NotRun || message.isReturn)
+      return blockInbox(run, inbox, message, error);
     return refuse(run, queued, error) ? null : keepDeadLetter(run, message, error);
   }
 }
@@ -83,11 +94,12 @@ export function receive(run: Run, id: string, mostFailures: number): ObjectFaile
 export function blockInbox(run: Run, inbox: Queue, message: Message, error: unknown): ObjectFailed {
   const { to, id } = message;
   const cause = error instanceof NotRun ? error.cause : error;
-  const isSetAside = setsAside(run, cause);
+  const work: WorkName = { kind: "message", object: to, id };
+  const isSetAside = setsAside(run, work, cause);
   const due = isSetAside ? SET_ASIDE_UNTIL : retryAt(run.time, inbox.failures, LONGEST_RETRY_MS);
   const distance = error instanceof NoRoom ? error.distance + 1 : 1;
   run.draft.put("inboxes", to, due, recordOf({ ...inbox, failures: inbox.failures + 1, distance }));
-  noteFailure(run, { kind: "message", object: to, id }, cause);
+  noteFailure(run, work, cause);
   return new ObjectFailed("MESSAGE_FAILED", to, describe(message), cause, isSetAside ? SET_ASIDE : undefined);
 }
 

@@ -49,11 +49,26 @@ export function reviewPin(run: Run, id: string, isEffectPending: boolean): void 
 /** Lets the next attempt of an effect run the command again, which a rollback may have corrected by then (O11). */
 export function forgetRefusal(run: Run, { id, command, once }: Omit<Call, "argument">): boolean {
   const resultId = resultIdOf(id, command, once);
-  const record = keptResult(run, resultId);
-  if (record === null || !isRefusal(record)) return false;
+  const pin = noteOf<Pin>(run.draft, PIN_PREFIX + resultId);
+  if (pin === null || pin.isFinal || !hasRefusal(run, resultId)) return false;
   run.draft.delete("results", resultId);
   run.draft.delete("notes", PIN_PREFIX + resultId);
   return true;
+}
+
+/** From now on, `forgetRefusal` leaves it alone. Returns false if that has come first. */
+export function keepRefusal(run: Run, { id, command, once }: Omit<Call, "argument">): boolean {
+  const resultId = resultIdOf(id, command, once);
+  if (!hasRefusal(run, resultId)) return false;
+  const pin = noteOf<Pin>(run.draft, PIN_PREFIX + resultId);
+  if (pin !== null)
+    run.draft.put("notes", PIN_PREFIX + resultId, expiryOf(run, id), recordOf({ ...pin, isFinal: true }));
+  return true;
+}
+
+function hasRefusal(run: Run, resultId: string): boolean {
+  const record = keptResult(run, resultId);
+  return record !== null && isRefusal(record);
 }
 
 function expiryOf({ program, now }: Run, object: string): number {

@@ -13,7 +13,7 @@ import {
   type QueueTable,
   recordOf,
 } from "../../store/message-records.js";
-import type { Rows } from "../../store/store.js";
+import type { Rows } from "../../store/rows.js";
 import type { Draft } from "../draft.js";
 import { describeId, shardOf } from "../ids.js";
 import type { Fullness } from "../tasks.js";

@@ -50,6 +50,8 @@ export interface Run {
   readonly time: number;
   /** Every copy runs this, so it must do exactly what Synod 0.4.0 does, whatever program this node has. */
   readonly isLogged: boolean;
+  /** The work has hit the final limit in its last attempt, and gets that limit once more. */
+  readonly isSecondChance?: true;
   /** For a command of the object, or the migration before it. Null if there is none. */
   limitOf(id: string, command: string): TimeLimit | null;
 }

@@ -9,16 +9,17 @@ import type { TaskRandom } from "../seeds.js";
 import type { CallTask, Original, Task } from "../tasks.js";
 import { TookTooLong } from "../time-limit.js";
 import { runAlarm } from "./alarms.js";
-import { beginAttempt, beginEffect, effectSurvived, endAttempt } from "./attempts.js";
+import { beginAttempt, endAttempt } from "./attempts.js";
 import { ENCODED, type Endings, runCall } from "./calls.js";
 import { classNameOf, encodeCallResult, encodePlainForm, isPlainData, sumOf } from "./classes.js";
 import type { Done } from "./commands.js";
 import { deleteEffect, retryEffect } from "./effects.js";
 import { accept, dropDelivered, receive } from "./messages.js";
 import { cancel, makeDue, retry } from "./operator.js";
-import { forgetRefusal, reviewPin } from "./pins.js";
+import { forgetRefusal, keepRefusal, reviewPin } from "./pins.js";
 import { orphan, purge } from "./purging.js";
 import type { Run } from "./run.js";
+import { beginEffect, effectSurvived } from "./suspect-effects.js";
 
 const NO_RECORD = new Uint8Array(0);
 
@@ -60,6 +61,8 @@ export function perform(run: TaskRun, task: Task): unknown {
       return retry(run, task.work);
     case "forgetRefusal":
       return forgetRefusal(run, task.call);
+    case "keepRefusal":
+      return keepRefusal(run, task.call);
     case "orphan":
       return orphan(run, task.type, task.inbox);
     case "beginAttempt":

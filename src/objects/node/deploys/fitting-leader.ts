@@ -40,6 +40,13 @@ function offerOf({ replica, objects }: Group): Offer {
   );
 }
 
+/** Asks another member. Null if it could not lead now. */
+export async function fitOfMember({ replica, objects }: Group, id: number): Promise<Fit | null> {
+  const answer = await replica.askMember(id, ObjectTopic.shapes, new Uint8Array(0));
+  const { offer } = stateIn(answer) as { offer: Offer };
+  return offer && fitOf(objects.catalog.entries, offer);
+}
+
 async function makeWay(group: Group): Promise<void> {
   const { replica, objects } = group;
   const ballot = replica.leadingBallot;
@@ -51,10 +58,8 @@ async function makeWay(group: Group): Promise<void> {
   const useful: readonly Fit[] = objects.fit === "ahead" ? ["fits"] : ["fits", "ahead"];
   let successor = 0;
   const ask = async (id: number): Promise<void> => {
-    const { offer } = stateIn(await replica.askMember(id, ObjectTopic.shapes, new Uint8Array(0))) as {
-      offer: Offer;
-    };
-    if (offer === null || !useful.includes(fitOf(catalog.entries, offer))) return;
+    const fit = await fitOfMember(group, id);
+    if (fit === null || !useful.includes(fit)) return;
     successor ||= id;
     replica.waiters.wake();
   };

@@ -7,10 +7,9 @@ import { failsUnlessBusy } from "../../../library/for-products/replicas.js";
 import { keyIn, shardOf, typeIn } from "../../machine/ids.js";
 import type { EffectContext } from "../../machine/json-object.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
-import type { Call } from "../../machine/operations.js";
 import type { Effect } from "../../store/records.js";
 import type { Cluster } from "../backend.js";
-import { watchCallsOf } from "../effect-calls.js";
+import { EffectCalls, type RefusedCall } from "../effect-calls.js";
 import type { Group } from "../group.js";
 import { type EffectObjects, effectObjects } from "../handles.js";
 import type { DueWork } from "./due-work.js";
@@ -22,14 +21,17 @@ export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal)
   const { replica, objects, runner } = group;
   const callable = effectObjects(objects.types, cluster);
   const runEffect = effectsWithSuspicion(group, cluster, term);
+  const keepRefusal = async (call: RefusedCall): Promise<boolean> =>
+    !objects.knowsFinalRefusals ||
+    (await cluster.perform(shardOf(call.id, cluster.shards), { kind: "keepRefusal", call })) === true;
   const attemptAndRecord = async (id: string): Promise<void> => {
     // The program does not run within the scan of the table.
     await Promise.resolve();
     const effect = replica.withState(() => objects.store.effect(id));
     if (effect === null || term.aborted) return;
-    const endWatch = watchCallsOf(cluster, id);
-    const failure = await attempt(group, id, effect, callable, term);
-    const refused = endWatch();
+    const calls = new EffectCalls(cluster, id, keepRefusal);
+    const failure = await attempt(group, id, effect, callable, calls, term);
+    const refused = calls.end(failure);
     // The next leader tries again at once.
     if (failure !== null && term.aborted) return;
     if (failure !== null) {
@@ -60,9 +62,9 @@ export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal)
 async function forgetRefusals(
   { replica, objects }: Group,
   cluster: Cluster,
-  calls: readonly Omit<Call, "argument">[],
+  calls: readonly RefusedCall[],
 ): Promise<void> {
-  if (!objects.knowsSafeDeploys) return;
+  if (!objects.knowsFinalRefusals) return;
   await failsUnlessBusy(replica, "forget the refusals of an effect", () =>
     Promise.all(
       calls.map((call) => cluster.perform(shardOf(call.id, cluster.shards), { kind: "forgetRefusal", call })),
@@ -76,6 +78,7 @@ async function attempt(
   id: string,
   { object, name, argument }: Effect,
   objects: EffectObjects,
+  calls: EffectCalls,
   term: PlatformSignal,
 ): Promise<ObjectFailed | null> {
   const abortion = new AbortController();
@@ -90,7 +93,10 @@ async function attempt(
     if (run === undefined)
       throw new Error("the leader's program does not have it: put it back, or cancel the effect");
     const context: EffectContext = { key: keyIn(object), id, signal, objects };
-    await untilCanceled(Promise.resolve(run(argument, context)), signal);
+    await untilCanceled(
+      calls.follow(() => run(argument, context)),
+      signal,
+    );
     return null;
   } catch (error) {
     return new ObjectFailed("EFFECT_FAILED", object, `the effect ${name}`, error);

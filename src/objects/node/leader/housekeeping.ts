@@ -4,8 +4,9 @@ import type { PlatformSignal } from "../../../base/cancel.js";
 import { pause } from "../../../library/for-products/replicas.js";
 import { SET_ASIDE_UNTIL } from "../../machine/run/failures.js";
 import { LONGEST_RETRY_MS } from "../../machine/run/run.js";
+import { LONGEST_PAUSE_MS } from "../../machine/run/suspect-effects.js";
 import { isTransientNote, noteOf, type Pin } from "../../store/message-records.js";
-import { beforeTime } from "../../store/table.js";
+import { beforeTime, type DuePlace, type DueRow } from "../../store/table.js";
 import type { Cluster } from "../backend.js";
 import type { Group } from "../group.js";
 import { backOff } from "./due-work.js";
@@ -18,26 +19,27 @@ export async function keepHouse(group: Group, cluster: Cluster, term: PlatformSi
   const { replica } = group;
   while (!term.aborted && replica.isOpen) {
     try {
-      const counts = [
-        await redate(group, "effects"),
-        await redate(group, "inboxes"),
-        await reviewNotes(group, cluster),
-      ];
-      if (!counts.includes(PAGE_ROWS)) await pause(replica, PAUSE_MS, term);
+      await redate(group, "effects");
+      await redate(group, "inboxes");
+      if ((await reviewNotes(group, cluster)) < PAGE_ROWS) await pause(replica, PAUSE_MS, term);
     } catch (error) {
       await backOff(group, error, term);
     }
   }
 }
 
-/** After `resetTime` or a restore, a row may be due later than any retry. Resolves with how many were found. */
-async function redate({ replica, objects, runner }: Group, table: "effects" | "inboxes"): Promise<number> {
-  const latest = beforeTime(Math.ceil(replica.wallNow() + 2 * LONGEST_RETRY_MS));
-  const rows = replica
-    .withState(() => objects.store.database[table].nextDue(PAGE_ROWS, latest))
-    .filter(({ due }) => due !== SET_ASIDE_UNTIL);
-  await Promise.all(rows.map(({ id }) => runner.perform({ kind: "redate", table, id })));
-  return rows.length;
+/** After `resetTime` or a restore, a row may be due later than any retry. */
+async function redate({ replica, objects, runner }: Group, table: "effects" | "inboxes"): Promise<void> {
+  const isTooLate = ({ id, due }: DueRow): boolean =>
+    due !== SET_ASIDE_UNTIL &&
+    (!objects.store.held.paused.has(id) || due > replica.wallNow() + 2 * LONGEST_PAUSE_MS);
+  let after: DuePlace | undefined = beforeTime(Math.ceil(replica.wallNow() + 2 * LONGEST_RETRY_MS));
+  while (after !== undefined && after.due < SET_ASIDE_UNTIL) {
+    const rows: DueRow[] = replica.withState(() => objects.store.database[table].nextDue(PAGE_ROWS, after));
+    const late = replica.withState(() => rows.filter(isTooLate));
+    await Promise.all(late.map(({ id }) => runner.perform({ kind: "redate", table, id })));
+    after = rows[PAGE_ROWS - 1];
+  }
 }
 
 /** Resolves with how many were due. */

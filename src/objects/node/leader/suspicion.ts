@@ -6,7 +6,6 @@ import { inTime } from "../../../base/wait.js";
 import { failsUnlessBusy } from "../../../library/for-products/replicas.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Verdict } from "../../machine/run/attempts.js";
-import { lostAttemptsOf } from "../../machine/run/attempts.js";
 import type { Task, WorkSource } from "../../machine/tasks.js";
 import type { Cluster } from "../backend.js";
 import type { Group } from "../group.js";
@@ -15,21 +14,18 @@ import type { Group } from "../group.js";
 const SUSPECTS = 256;
 /** An effect that has run for this long has not killed its leader. */
 const SURVIVED_MS = 10_000;
-/** Effects with this many lost attempts take turns, so that none is blamed for another. */
-const TAKING_TURNS_FROM = 2;
 
 /** Performs the tasks of one source, whose first work has failed `failures` times, and reports their failures. */
 type RunWork = (source: WorkSource, failures: number, tasks: readonly Task[]) => Promise<void>;
 
 /** For one term of leadership. */
 export function withSuspicion(group: Group): RunWork {
-  const { runner, objects } = group;
+  const { runner } = group;
   let started = 0;
   return async (source, failures, tasks) => {
     started += 1;
     const isSuspect = started <= SUSPECTS || failures > 0;
-    const isNoted = isSuspect && objects.knowsSafeDeploys;
-    const verdict = isNoted
+    const verdict = isSuspect
       ? ((await runner.perform({ kind: "beginAttempt", source })) as Verdict)
       : "together";
     if (verdict instanceof ObjectFailed) {
@@ -40,25 +36,24 @@ export function withSuspicion(group: Group): RunWork {
       const failure = await runner.perform(task, isSuspect, verdict === "alone");
       if (failure instanceof ObjectFailed) group.report(failure);
     };
-    await Promise.all([...tasks.map(run), isNoted && runner.perform({ kind: "endAttempt", source })]);
+    await Promise.all([...tasks.map(run), isSuspect && runner.perform({ kind: "endAttempt", source })]);
   };
 }
 
-/** Calls `attempt`, unless the effect is set aside or the term ends first. */
+/** Calls `attempt`, unless the effect is paused. */
 type RunEffect = (id: string, attempt: () => Promise<void>) => Promise<void>;
 
 /** For one term of leadership. */
 export function effectsWithSuspicion(group: Group, cluster: Cluster, term: PlatformSignal): RunEffect {
   const { replica, runner, objects } = group;
   let started = 0;
-  let lastTurn: Promise<unknown> = Promise.resolve();
-  /** Resolves when the leader has survived the attempt, which may go on. */
-  const begin = async (id: string, attempt: () => Promise<void>): Promise<{ ended?: Promise<void> }> => {
-    if (term.aborted) return {};
+  return async (id, attempt) => {
+    started += 1;
+    if (started > SUSPECTS && !replica.withState(() => objects.store.held.paused.has(id))) return attempt();
     const failure = await runner.perform({ kind: "beginEffect", id });
     if (failure instanceof ObjectFailed) {
       group.report(failure);
-      return {};
+      return;
     }
     const task = { kind: "effectSurvived", id } as const;
     runner.tasksBeforeClose.add(task);
@@ -69,14 +64,6 @@ export function effectsWithSuspicion(group: Group, cluster: Cluster, term: Platf
     await failsUnlessBusy(replica, "note that an effect has done no harm", () =>
       term.aborted && replica.isOpen ? cluster.perform(objects.place.shard, task) : runner.perform(task),
     );
-    return { ended };
-  };
-  return async (id, attempt) => {
-    started += 1;
-    if (started > SUSPECTS || !objects.knowsSafeDeploys) return attempt();
-    const takesTurns = replica.withState(() => lostAttemptsOf(objects.store, id)) >= TAKING_TURNS_FROM;
-    const begun = takesTurns ? lastTurn.then(() => begin(id, attempt)) : begin(id, attempt);
-    if (takesTurns) lastTurn = Promise.allSettled([begun]);
-    await (await begun).ended;
+    await ended;
   };
 }

@@ -24,6 +24,7 @@ import type { Cluster } from "../../node/backend.js";
 import type { ObjectReplica } from "../../node/calls/group-log.js";
 import { behindAlarms } from "../../node/deploys/fitting-leader.js";
 import { Group } from "../../node/group.js";
+import { heldWorkAlarms } from "../../node/held-work-alarms.js";
 import { takeDuties } from "../../node/leader/duties.js";
 import type { Pace } from "../../node/leader/pace.js";
 import { lostTypeAlarms } from "../../node/lost-type-alarms.js";
@@ -168,7 +169,11 @@ export class Copy {
 
   /** Call this periodically, to pick up new alarms and the backlog. */
   review(): void {
-    const alarms = [...lostTypeAlarms(this.group), ...behindAlarms(this.group)];
+    const alarms = [
+      ...lostTypeAlarms(this.group),
+      ...behindAlarms(this.group),
+      ...heldWorkAlarms(this.group),
+    ];
     const backlog = this.replica.leadingBallot === 0 ? null : this.group.look(backlogOf);
     for (const text of alarms) if (!this.#findings.alarms.includes(text)) this.replica.report(text);
     this.#findings = { alarms, isFull: this.replica.lackOfSpace !== null, ...(backlog && { backlog }) };
@@ -197,6 +202,7 @@ export class Copy {
             nextId: replica.roster?.nextId ?? 0,
             generation: objects.catalog.generation,
             ...earlyMigrationsIn(objects.catalog.entries),
+            ...(objects.fit === "behind" && { lacksMigration: true }),
           };
     const text = JSON.stringify(report);
     if (text === this.#published) return;

@@ -1,8 +1,9 @@
 // Each shard puts migrations in force on its own (O10).
 // Rule: all do so in the same order, or no program would fit them.
 import { type Entries, shapeOf } from "../../machine/catalog.js";
+import type { Types } from "../../machine/object-type.js";
 import type { CopyReport } from "./reports.js";
-import type { PlannedView } from "./view.js";
+import type { PlannedView, ShardView } from "./view.js";
 
 /** For a copy's report. */
 export function earlyMigrationsIn(entries: Entries): Pick<CopyReport, "early"> {
@@ -10,6 +11,15 @@ export function earlyMigrationsIn(entries: Entries): Pick<CopyReport, "early"> {
     entry.early ? { type, migrations: entry.migrations } : [],
   );
   return early.length === 0 ? {} : { early };
+}
+
+/** Those that have a migration in force which the program lacks. */
+export function shardsAheadOf(types: Types, { shards }: PlannedView): ShardView[] {
+  const isAhead = ({ early = [] }: CopyReport): boolean =>
+    early.some(
+      ({ type, migrations }) => types.get(type)?.entry.migrations.includes(Math.max(...migrations)) === false,
+    );
+  return shards.filter(({ copies }) => copies.some(isAhead));
 }
 
 /** A sentence if a shard has begun with other migrations than the program has; otherwise null. */

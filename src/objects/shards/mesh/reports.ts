@@ -45,6 +45,8 @@ export interface CopyReport {
   readonly isFull?: boolean;
   /** The types that have early migrations in its shard, with all their migrations (O10). */
   readonly early?: readonly { readonly type: string; readonly migrations: readonly number[] }[];
+  /** Its program lacks some of them, so it cannot lead. Synod 0.6.0 does not say. */
+  readonly lacksMigration?: true;
   /** Only from a leader. */
   readonly backlog?: Backlog;
   /** If the copy has failed, it will never return. */
