@@ -113,3 +113,16 @@ for (const circumstance of ["at once", "with maxAgeMs", "after a restart"]) {
       { maxAgeMs: circumstance === "with maxAgeMs" ? 60_000 : 0 },
     ));
 }
+
+test("a transaction that has waited behind an unknown commit fences it too", () =>
+  onCluster(async ({ id, client, sessions }, _leader, cluster) => {
+    await client.execute("CREATE TABLE t (a)");
+    cluster.isolate(id, { dropKind: "forward" });
+    const unknown = assert.rejects(client.execute("CREATE TABLE u (a)"), { code: "OUTCOME_UNKNOWN" });
+    await cluster.sleep(100);
+    const turn = sessions.writers.turn({ isGone: false });
+    await unknown;
+    cluster.heal();
+    await turn;
+    assert.equal(cluster.log.at(-1)!.entry.kind, "abort");
+  }));

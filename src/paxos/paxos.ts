@@ -186,7 +186,8 @@ export class Paxos {
         p.election.linkDown(event.peer, now);
         return;
       case "carrying":
-        discountLongMessage(p, event.peer, now);
+        p.forwarding.postponeRepeat(event.peer, now);
+        if (event.isSlowPeer !== true) discountLongMessage(p, event.peer, now);
         return;
       case "transfer":
         transfer(p, event.to, now, outbox);

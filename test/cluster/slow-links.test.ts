@@ -72,13 +72,16 @@ test("P7 slow promise: a large vote is reported once to the next leader, and cho
   assert.equal(await c.clock.settle(c.replica(followers[0]!).read(null)), 1);
 });
 
-test("E8: a leader hands over if only its own links are slow, and stays if a follower's are", async () => {
+test("E8: a leader is replaced if only its own links are slow, and stays if a follower's are", async () => {
   const { c, leader, followers, slowDown, propose } = await cluster();
   slowDown(leader);
-  await propose(leader, LARGE);
-  await c.clock.pass(2000);
-  const successor = await c.leader();
+  const stuck = Promise.allSettled([c.replica(leader).propose(LARGE.repeat(4))]);
+  await c.clock.pass(3000);
+  const successor = c.replica(followers[0]!).leader;
   assert.ok(followers.includes(successor));
+  await propose(followers[0]!, "small");
+  await c.clock.pass(60_000);
+  await stuck;
   const { ballot } = c.replica(successor).status();
   for (let i = 0; i < 3; i += 1) await propose(leader, LARGE);
   assert.equal(c.replica(successor).leadingBallot, ballot);
@@ -105,4 +108,8 @@ test("lag ready: a replica is not ready while it is far behind, but stays ready 
   for (let i = 0; i < 7; i += 1) await propose(leader, LARGE);
   await observe(25_000);
   assert.deepEqual(readiness, [true, false, true]);
+  // While a single value is arriving, it does not even hear that it is behind.
+  await propose(leader, LARGE.repeat(4));
+  await observe(12_000);
+  assert.deepEqual(readiness, [true, false, true, false, true]);
 });

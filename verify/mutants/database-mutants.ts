@@ -67,8 +67,8 @@ const BUGS: readonly Mutant[] = [
     name: "database stale turn",
     what: "a writer begins without catching up, as long as its replica believes that it has the lock",
     file: `${WRITERS}/write-gate.ts`,
-    find: "if (mark > this.#freshMark)",
-    replace: "if (false)",
+    find: "mark > this.#freshMark",
+    replace: "false",
   },
   {
     name: "database stale failure",

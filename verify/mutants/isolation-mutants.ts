@@ -5,9 +5,9 @@ const OF_LINKS: readonly Mutant[] = [
   {
     name: "P7 slow forward",
     what: "a command is forwarded again while it is in flight",
-    file: "src/paxos/steps/stalls.ts",
-    find: "forwarding.oldestSince = now;",
-    replace: ";",
+    file: "src/paxos/roles/forwarding.ts",
+    find: "peer === this.handedVia",
+    replace: "false",
   },
   {
     name: "P7 slow learn",
@@ -26,9 +26,9 @@ const OF_LINKS: readonly Mutant[] = [
   {
     name: "E8",
     what: "a leader stays behind the only slow link",
-    file: "src/library/replica/leadership/slow-leader.ts",
-    find: "this.#leadership.transfer(to);",
-    replace: ";",
+    file: "src/library/replica/leadership/slow-peers.ts",
+    find: ".filter(isFaster)",
+    replace: ".slice(0, 0)",
   },
   {
     name: "lag ready",
@@ -79,7 +79,7 @@ const OF_DATABASE: readonly Mutant[] = [
     name: "fence with maxAgeMs",
     what: "a replica stays fresh after an unknown commit",
     file: "src/database/sessions/context.ts",
-    find: "&& this.pages.unknownCommits.areSettled",
+    find: "&& !this.needsFence",
     replace: "",
   },
   {

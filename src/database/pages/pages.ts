@@ -1,7 +1,7 @@
 // All that the sessions use of a replica's pages, in the main thread: they pin a snapshot, read its blocks, and commit
 // what an overlay has changed. docs/internals/database.md has the rules that comments in this folder cite by number.
 import { assert } from "../../base/assert.js";
-import { OutcomeUnknown, StateCorrupt } from "../../library/for-products/errors.js";
+import { CommandRefused, OutcomeUnknown, StateCorrupt } from "../../library/for-products/errors.js";
 import { WitnessMachine } from "../../library/for-products/replicas.js";
 import type { BlockSource, Snapshot } from "./blocks.js";
 import type { ScratchDisk, TemporaryFile } from "./files/disk.js";
@@ -95,7 +95,8 @@ export class Pages implements BlockSource, ScratchDisk {
   /** Never rejects. */
   async commit(proposal: Proposal): Promise<Outcome> {
     const outcome = await commit(this.#replica, proposal);
-    if (outcome.kind !== "unknown") return outcome;
+    // An entry that only this replica has refused is in the log already, and a read here would miss it.
+    if (outcome.kind !== "unknown" || outcome.error.cause instanceof CommandRefused) return outcome;
     this.unknownCommits.add();
     const advice = `a read on replica ${this.#replica.options.id} gives the final answer`;
     const error = new OutcomeUnknown(`${outcome.error.message}; ${advice}`, { cause: outcome.error });

@@ -79,17 +79,20 @@ export class Context implements GateAccess {
     return this.pages.current.id;
   }
 
+  get needsFence(): boolean {
+    return !this.pages.unknownCommits.areSettled;
+  }
+
   catchUp(): Promise<void> {
     const refusal = this.refusalOfWitness;
     if (refusal !== null) return Promise.reject(refusal);
-    return this.pages.unknownCommits.areSettled ? this.#freshness.catchUp() : this.#catchUpAndFence();
+    return this.needsFence ? this.#catchUpAndFence() : this.#freshness.catchUp();
   }
 
   /** Rule 9. The read comes first, so that a replica which is cut off or behind adds nothing to the log. */
   async #catchUpAndFence(): Promise<void> {
-    const { unknownCommits } = this.pages;
     await this.#freshness.catchUp();
-    if (!unknownCommits.areSettled) await unknownCommits.fence();
+    if (this.needsFence) await this.pages.unknownCommits.fence();
   }
 
   /** Pins a state that has all that was committed before the call. */
@@ -100,7 +103,7 @@ export class Context implements GateAccess {
 
   /** The same, but the state may be as old as `maxAgeMs` allows. */
   pinRecent(): Promise<Snapshot> {
-    const isFresh = this.#freshness.isFresh && this.pages.unknownCommits.areSettled;
+    const isFresh = this.#freshness.isFresh && !this.needsFence;
     return isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
   }
 

@@ -32,6 +32,12 @@ export interface LinkFault {
   readonly text: Words;
 }
 
+/** So many bytes have crossed a link in so many milliseconds, during which it was never idle. */
+export interface LinkProgress {
+  readonly bytes: number;
+  readonly ms: number;
+}
+
 export interface NetworkHandlers {
   /** For refusals that are sent. Default: the library's. */
   readonly wording?: Wording | undefined;
@@ -51,10 +57,10 @@ export interface NetworkHandlers {
   onLinkUp(peer: Identity): boolean;
   /** The connection closed, and one reconnect at once was refused or took over 30 ms; or the first attempt failed. */
   onLinkDown(peer: ReplicaId): void;
-  /** The other side has closed the link or refuses connections, as when its process has ended. Not for mere silence. */
+  /** The other side has closed the link or refuses connections, as when its process has ended. */
   onHangUp?(peer: ReplicaId): void;
   /** Called again and again while a long message moves to or from `peer`, on whatever waits behind it. */
-  onCarrying(peer: ReplicaId): void;
+  onCarrying(peer: ReplicaId, progress?: LinkProgress): void;
   onMessage(from: ReplicaId, message: PeerMessage): void;
   onFault(fault: LinkFault): void;
   /** A new member asks for its place in the cluster. */

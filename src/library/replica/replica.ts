@@ -252,6 +252,11 @@ export class Replica<C, R, Q, A> {
     return this.#running?.lag.ms ?? Number.POSITIVE_INFINITY;
   }
 
+  /** When a slow message to or from `peer` has last made progress. Until then, a missing answer meant nothing. */
+  carriedAt(peer: ReplicaId): number {
+    return this.#running?.congestion.carriedAt(peer) ?? Number.NEGATIVE_INFINITY;
+  }
+
   /** Whether the link to `peer` is congested, while those to a quorum are not. */
   isStraggler(peer: ReplicaId): boolean {
     return this.#running?.congestion.isStraggler(peer) === true;

@@ -77,6 +77,11 @@ export class Forwarding {
     }
   }
 
+  /** The link to `peer` is carrying, so commands that went that way are probably still in flight (P7). */
+  postponeRepeat(peer: ReplicaId, now: number): void {
+    if (peer === this.handedVia) this.oldestSince = now;
+  }
+
   /** The commands to send to the leader of `ballot` through `via`, in parts of limited size. */
   take(ballot: Ballot, via: ReplicaId, sizes = CORE_SIZES): readonly Command[][] {
     if (ballot !== this.handedTo || via !== this.handedVia) {

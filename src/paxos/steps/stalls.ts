@@ -3,7 +3,7 @@
 // this.
 
 import type { PaxosState } from "../roles/state.js";
-import { type ReplicaId, replicaOf } from "../terms/ballot.js";
+import { LAST_SLOT, type ReplicaId, replicaOf } from "../terms/ballot.js";
 import type { PromiseMessage } from "../terms/message.js";
 
 /** A shorter promise costs little if it is sent twice. */
@@ -23,6 +23,7 @@ export function discountLongMessage(p: PaxosState, peer: ReplicaId, now: number)
   } else if (proposer.phase === "preparing") {
     // The long message may be the promise we are waiting for.
     proposer.startedAt = now;
+    if (!proposer.phaseOne.hasCovered(peer, LAST_SLOT)) proposer.preparedAt = now;
   } else if (peer === replicaOf(Math.max(p.acceptor.promised, election.leaderBallot))) {
     if (election.hearsLeader(now)) election.hearConnected(now);
     else election.support(now);
@@ -31,9 +32,8 @@ export function discountLongMessage(p: PaxosState, peer: ReplicaId, now: number)
 
 /** P7: what is unanswered may be the long message, or wait behind it. A copy would only queue up there too. */
 function postponeRepeats(p: PaxosState, peer: ReplicaId, now: number): void {
-  const { catchUp, forwarding, longPromise } = p;
+  const { catchUp, longPromise } = p;
   if (peer === catchUp.askedLast) catchUp.askAt = Math.max(catchUp.askAt, now + p.electionMs);
-  if (peer === forwarding.handedVia) forwarding.oldestSince = now;
   if (longPromise !== null && peer === promiseInFlightTo(p, now))
     p.longPromise = { ...longPromise, movedAt: now };
   const flow = p.flows.others.get(peer);

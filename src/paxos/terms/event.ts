@@ -28,7 +28,12 @@ export type Event =
   /** The connection closed, and reconnecting was refused or took more than 30 ms; or the first attempt failed. */
   | { readonly kind: "linkDown"; readonly peer: ReplicaId }
   /** A long message is in transit on the connection to `peer`. Later messages in either direction wait behind it. */
-  | { readonly kind: "carrying"; readonly peer: ReplicaId }
+  | {
+      readonly kind: "carrying";
+      readonly peer: ReplicaId;
+      /** A quorum has much faster links, so this does not count as a sign of life (E8). */
+      readonly isSlowPeer?: boolean;
+    }
   /** Hand over leadership to `to`, or to the most suitable replica if `to` is 0. */
   | { readonly kind: "transfer"; readonly to: ReplicaId }
   /** This replica is about to stop: it hands over leadership and no longer runs for leader. */

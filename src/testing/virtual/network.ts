@@ -3,7 +3,7 @@
 import { assert } from "../../base/assert.js";
 import { ByteWriter } from "../../base/bytes.js";
 import { Random } from "../../base/random.js";
-import type { Identity, Network, NetworkHandlers } from "../../library/replica/ports.js";
+import type { Identity, LinkProgress, Network, NetworkHandlers } from "../../library/replica/ports.js";
 import { Admission } from "../../library/wire/admission.js";
 import { decodeMessage, encodeMessage } from "../../library/wire/message-codec.js";
 import type { PeerMessage } from "../../library/wire/peer-message.js";
@@ -433,16 +433,17 @@ export class SimNetwork {
     this.#queue.after(CARRYING_MS, () => {
       link.isCarrying = false;
       if (!link.isUp || !this.#isOpen(from, to)) return;
-      this.#tellCarrying(from, to);
-      this.#tellCarrying(to, from);
+      const progress = { bytes: CARRYING_MS * this.wire(from, to).bytesPerMs, ms: CARRYING_MS };
+      this.#tellCarrying(from, to, progress);
+      this.#tellCarrying(to, from, progress);
       const until = Math.max(this.#freeAt[wireOf(from, to)]!, this.#freeAt[wireOf(to, from)]!);
       if (until - this.#queue.now > CARRYING_MS) this.#carry(from, to, link);
     });
   }
 
-  #tellCarrying(self: ReplicaId, peer: ReplicaId): void {
+  #tellCarrying(self: ReplicaId, peer: ReplicaId, progress: LinkProgress): void {
     const station = this.#stations.get(self);
-    if (station?.life.enters()) station.handlers.onCarrying(peer);
+    if (station?.life.enters()) station.handlers.onCarrying(peer, progress);
   }
 
   /** When the last byte has passed the wire and the processor, if their speed is limited. */

@@ -114,8 +114,13 @@ async function stage(
   }
 }
 
-export async function propose(replica: PageReplica, entry: Entry, signal?: CancelSignal): Promise<boolean> {
-  const deadline = replica.clock.now() + PATIENCE_MS;
+export async function propose(
+  replica: PageReplica,
+  entry: Entry,
+  signal?: CancelSignal,
+  patienceMs = PATIENCE_MS,
+): Promise<boolean> {
+  const deadline = replica.clock.now() + patienceMs;
   for (;;) {
     if (signal?.aborted) throw signal.reason;
     try {

@@ -42,7 +42,12 @@ export class UnknownCommits {
   async #propose(count: number): Promise<void> {
     try {
       // No transaction has this id, so the entry changes nothing.
-      await propose(this.#replica, { kind: "abort", id: FIRST_ID });
+      await propose(
+        this.#replica,
+        { kind: "abort", id: FIRST_ID },
+        undefined,
+        this.#replica.options.requestTimeoutMs,
+      );
       this.#fenced = Math.max(this.#fenced, count);
     } catch (error) {
       if (!(error instanceof OutcomeUnknown)) throw error;

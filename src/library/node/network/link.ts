@@ -6,6 +6,7 @@ import { plainAddress } from "../../../base/host-port.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { clearTimeout, nextTick, performance, setTimeout, type Timer } from "../../../runtime/timers.js";
 import { beginsWithTls } from "../../../transport/tls/first-bytes.js";
+import type { LinkProgress } from "../../replica/ports.js";
 import {
   FRAME_KINDS,
   type FrameFault,
@@ -41,7 +42,7 @@ export interface LinkEvents {
   /** The system has taken a part of a long frame. It buffers megabytes, so this says little about a slow link. */
   onSending(link: Link): void;
   /** Frames are arriving in parts, so those behind them are delayed. */
-  onReceiving(link: Link): void;
+  onReceiving(link: Link, progress: LinkProgress): void;
   /** The other side has answered a ping after this many milliseconds. */
   onRoundTrip(link: Link, ms: number): void;
   /** The socket is closed. Called for every link, even if it was dropped. */
@@ -83,6 +84,8 @@ export class Link {
   #progressAt = 0;
   /** Since when every read has ended within a frame, or when that was last reported. Null between frames. */
   #receivingSince: number | null = null;
+  /** The bytes that have arrived since then. */
+  #receivedBytes = 0;
   /** Whether anything was received since the last tick. */
   #heard = false;
   #silentTicks = 0;
@@ -243,16 +246,20 @@ export class Link {
     if (fault !== null) {
       if (this.hello === null && beginsWithTls(chunk)) this.#events.onTls(this);
       else this.#events.onBadFrame(this, fault);
-    } else if (this.#parser.isWithinFrame) this.#noteReceiving();
+    } else if (this.#parser.isWithinFrame) this.#noteReceiving(chunk.length);
     else this.#receivingSince = null;
   }
 
-  #noteReceiving(): void {
+  #noteReceiving(bytes: number): void {
     const now = performance.now();
-    this.#receivingSince ??= now;
-    if (now < this.#receivingSince + PROGRESS_MS) return;
+    if (this.#receivingSince !== null) {
+      this.#receivedBytes += bytes;
+      const ms = now - this.#receivingSince;
+      if (ms < PROGRESS_MS) return;
+      this.#events.onReceiving(this, { bytes: this.#receivedBytes, ms });
+    }
     this.#receivingSince = now;
-    this.#events.onReceiving(this);
+    this.#receivedBytes = 0;
   }
 
   /** The other side says that bytes are arriving, so the link is not stuck, even if no write has ended for long. */

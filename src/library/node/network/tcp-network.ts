@@ -24,6 +24,7 @@ import { listenAt } from "./listen.js";
 import type { TcpNetworkOptions } from "./network-options.js";
 import { Peer } from "./peer.js";
 import { lookUpPeer } from "./peer-names.js";
+import { decodeProgress, encodeProgress } from "./progress-report.js";
 import { SecureLinks } from "./secure-links.js";
 import { Traffic } from "./traffic.js";
 
@@ -55,6 +56,8 @@ export class TcpNetwork implements Network {
   readonly #servers: Server[] = [];
   readonly #clock = new NodeClock();
   readonly #peers = new Map<ReplicaId, Peer>();
+  /** A peer hangs up at most once for each link: one that keeps refusing connections may be working through a relay. */
+  readonly #mayHangUp = new Set<ReplicaId>();
   readonly #addresses: AddressBook;
   /** All connections whose socket is still open. */
   readonly #links = new Set<Link>();
@@ -84,10 +87,10 @@ export class TcpNetwork implements Network {
       onSending: (link) => {
         if (this.#isMain(link) && !knowsProgressReports(link)) this.#reception.handlers.onCarrying(link.peer);
       },
-      onReceiving: (link) => {
+      onReceiving: (link, progress) => {
         if (!this.#isMain(link)) return;
-        if (knowsProgressReports(link)) link.tell(encodeBare(FRAME_KINDS.progress));
-        this.#reception.handlers.onCarrying(link.peer);
+        if (knowsProgressReports(link)) link.tell(encodeProgress(progress));
+        this.#reception.handlers.onCarrying(link.peer, progress);
       },
       onRoundTrip: (link, ms) => this.#traffic.roundTrip(link, ms),
       onGone: (link) => this.#onGone(link),
@@ -300,14 +303,26 @@ export class TcpNetwork implements Network {
     else if (kind === FRAME_KINDS.sighting) this.#onSighting(link, payload);
     else if (kind === FRAME_KINDS.goodbye) {
       peer.onGoodbye(link);
-      this.#reception.handlers.onHangUp?.(peer.id);
-    } else if (kind === FRAME_KINDS.progress) {
-      link.progressed();
-      this.#reception.handlers.onCarrying(peer.id);
-    } else if (kind === FRAME_KINDS.ping) link.tell(encodeBare(FRAME_KINDS.pong));
+      this.#onHangUp(peer.id);
+    } else if (kind === FRAME_KINDS.progress) this.#onProgress(link, payload);
+    else if (kind === FRAME_KINDS.ping) link.tell(encodeBare(FRAME_KINDS.pong));
     else if (kind === FRAME_KINDS.pong) link.ponged();
     else if (kind !== FRAME_KINDS.take) this.#onBadFrame(link, "misplaced frame");
     // A `take` may arrive late, when the link that it refers to has already closed.
+  }
+
+  #onProgress(link: Link, payload: Uint8Array): void {
+    const progress = decodeProgress(payload);
+    if (progress === null) {
+      this.#onBadFrame(link, "malformed progress report");
+      return;
+    }
+    link.progressed();
+    this.#reception.handlers.onCarrying(link.peer, progress);
+  }
+
+  #onHangUp(peer: ReplicaId): void {
+    if (this.#mayHangUp.delete(peer)) this.#reception.handlers.onHangUp?.(peer);
   }
 
   #onFirstPayload(link: Link, payload: Uint8Array): void {
@@ -355,6 +370,7 @@ export class TcpNetwork implements Network {
   #onLink(link: Link): void {
     const { admission } = this.#reception;
     const { peer, address } = link;
+    this.#mayHangUp.add(peer);
     if (link.dialled !== 0) this.#addresses.worked(peer);
     for (const seen of admission.sightings()) if (seen.replica !== peer) link.tell(encodeSighting(seen));
     // The lower id chooses the link before it knows whether it is accepted itself.
@@ -420,7 +436,7 @@ export class TcpNetwork implements Network {
     const hasHungUp =
       peer.link === null ? code === "ECONNREFUSED" : peer.link === link && HANG_UP_CODES.has(code);
     peer.onClosed(link);
-    if (hasHungUp) this.#reception.handlers.onHangUp?.(peer.id);
+    if (hasHungUp) this.#onHangUp(peer.id);
   }
 
   setPeers(peers: ReadonlyMap<ReplicaId, string>, areSettings?: boolean): void {

@@ -32,8 +32,8 @@ export const Topic = {
   clock: 17,
   /** To any member. Whether its state has a slot as it was first executed: see `health/known-past.ts`. */
   past: 18,
-  /** To any member. Whether the leader has the slowest links: see `leadership/slow-leader.ts`. */
-  slowLeader: 21,
+  /** To any member. Bytes with which to time its link: see `leadership/slow-peers.ts`. */
+  probe: 21,
   /** Whose turn it is to save a backup: see `backup-turns.ts`. */
   backups: 70,
 } as const;

@@ -32,6 +32,7 @@ export interface ReplicaNetwork {
 export interface NetworkEvents {
   /** Messages can be sent to replica `id`, and will arrive unless the connection is lost. */
   connected(id: number): void;
+  /** In a database, that replica also loses its claim to the write lock, as if its process had ended. */
   disconnected(id: number): void;
   /** The message must not change afterwards. */
   received(from: number, message: Uint8Array): void;

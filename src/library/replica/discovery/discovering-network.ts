@@ -107,7 +107,7 @@ export class DiscoveringNetwork implements Network {
         handlers.onLinkDown(peer);
       },
       onHangUp: (peer) => handlers.onHangUp?.(peer),
-      onCarrying: (peer) => handlers.onCarrying(peer),
+      onCarrying: (peer, progress) => handlers.onCarrying(peer, progress),
       onMessage: (from, message) => handlers.onMessage(from, message),
       onFault: (fault) => handlers.onFault(fault),
       onInquiry: (inquiry) => this.#answer(inquiry, handlers.onInquiry(inquiry)),

@@ -21,12 +21,13 @@ import { KnownPast } from "../health/known-past.js";
 import { Lag } from "../health/lag.js";
 import { Standstill } from "../health/standstill.js";
 import { PreferredLeader } from "../leadership/preferred-leader.js";
-import { SlowLeader } from "../leadership/slow-leader.js";
+import { SlowPeers } from "../leadership/slow-peers.js";
 import { type LocalReplica, MembershipReconciler } from "../members/member-path.js";
 import { quorumsOf } from "../members/quorum-status.js";
 import { decodeRequest, encodeAnswer } from "../members/requests.js";
 import { RosterWatch } from "../members/roster-watch.js";
 import { UpgradeGate } from "../members/upgrade-gate.js";
+import type { LinkProgress } from "../ports.js";
 import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import { LogRecall } from "../snapshots/log-recall.js";
 import { LogServer } from "../snapshots/log-server.js";
@@ -59,7 +60,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #standstill: Standstill;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
-  readonly #slowLeader: SlowLeader;
+  readonly #slowPeers: SlowPeers;
   readonly congestion: Congestion;
   readonly lag: Lag;
   readonly upgrade: UpgradeGate;
@@ -93,6 +94,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.#firstRoster = firstRoster(this.genesis);
     this.#core = makeCore(joined);
     this.#standstill = this.#makeStandstill();
+    this.congestion = new Congestion(this.#links);
     this.lag = this.#makeLag();
     this.upgrade = this.#makeUpgradeGate();
     this.#path = this.#makePath();
@@ -112,8 +114,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.reconciler = this.#makeReconciler();
     this.#connectReconciler();
     this.preferred = this.#makePreferredLeader();
-    this.congestion = new Congestion(this.#links);
-    this.#slowLeader = this.#makeSlowLeader();
+    this.#slowPeers = this.#makeSlowPeers();
     this.time = this.#makeTimekeeper();
     this.#version = opened.version();
     this.#followRoster();
@@ -156,6 +157,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return new Lag({
       requestTimeoutMs: reads.timeoutMs,
       now: () => options.clock.now(),
+      blockedMs: () => this.congestion.of(this.leader)?.blockedMs ?? 0,
       onCaughtUp: () => events.onWell(say`this ${REPLICA} has caught up`),
     });
   }
@@ -431,17 +433,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
     };
   }
 
-  #makeSlowLeader(): SlowLeader {
-    const { options, questions, events } = this.#joined.context;
-    const mayLead = (): boolean => holdersOf(this.#core.memberships.newest.membership).includes(options.id);
-    return new SlowLeader(this, {
-      ...this.#links,
-      self: options.id,
-      questions,
-      congestion: this.congestion,
-      isFit: () => mayLead() && this.#isFitToLead && this.wantsToLead() && this.lag.reason === null,
-      onBroken: (error) => events.onBroken(error),
-    });
+  #makeSlowPeers(): SlowPeers {
+    const { questions, events } = this.#joined.context;
+    const onBroken = (error: Error): void => events.onBroken(error);
+    return new SlowPeers({ ...this.#links, questions, congestion: this.congestion, onBroken });
   }
 
   #makeTimekeeper(): Timekeeper {
@@ -500,15 +495,15 @@ export class Running<C, R, Q, A> implements Phase<C> {
           this.upgrade.changed();
           tunnel?.onLink(event.peer, event.kind === "linkUp");
           clock.soon(() => this.time.onPeersChanged());
-        } else if (event.kind === "carrying") {
-          tunnel?.onCarrying(event.peer);
-          this.#transfer.onCarrying(event.peer);
-          this.congestion.onCarrying(event.peer);
-          this.#slowLeader.onCarrying(event.peer);
+        } else if (event.kind === "message") {
+          this.congestion.onMessage(event.from);
+          const { kind } = event.message;
+          if ((kind === "heartbeat" || kind === "prepare") && this.#slowPeers.has(event.from)) return;
         }
         const left = admitted(event, { machine, space, wal, core: this.#core });
         if (left !== null) this.#path.post(left);
       },
+      onCarrying: (peer, progress) => this.#onCarrying(peer, progress),
       onSnapshot: (from, message) => {
         this.#transfer.onMessage(from, message);
         timer.rearm();
@@ -517,6 +512,15 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onProgram: (from, message) => questions.onMessage(from, message, clock.now()),
       onCompared: () => this.#followHistories(),
     });
+  }
+
+  #onCarrying(peer: ReplicaId, progress: LinkProgress | undefined): void {
+    this.congestion.onCarrying(peer, progress);
+    this.#slowPeers.onCarrying(peer);
+    this.#transfer.onCarrying(peer);
+    const isSlowPeer = this.#slowPeers.has(peer);
+    this.#path.post({ kind: "carrying", peer, isSlowPeer });
+    if (!isSlowPeer) this.#joined.context.options.tunnel?.onCarrying(peer);
   }
 
   /** G12. Call this when a history has been compared, and when the leader has changed. */

@@ -1,10 +1,11 @@
 // Which links of a replica are congested: they have been carrying without a break, so new messages have to wait.
 
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
+import type { LinkProgress } from "../ports.js";
 
 const CONGESTED_AFTER_MS = 200;
-/** A link that reports no progress for this long has had a break. */
-const BREAK_MS = 150;
+/** A link has had a break if a report is missing, and the next one is this late. */
+const LATE_MS = 50;
 
 export interface CongestionPorts {
   now(): number;
@@ -13,39 +14,62 @@ export interface CongestionPorts {
   isQuorumWith(peers: readonly ReplicaId[]): boolean;
 }
 
+/** A time in which a link has been carrying, with the sums of its reports. */
+interface Period {
+  bytes: number;
+  ms: number;
+  /** The part of `ms` since a whole message has last arrived. */
+  blockedMs: number;
+  /** It ends then, unless there is another report. */
+  endsAt: number;
+}
+
 export class Congestion {
   readonly #ports: CongestionPorts;
-  /** For each peer, the latest period in which its link was carrying. */
-  readonly #periods = new Map<ReplicaId, { readonly from: number; readonly to: number }>();
+  /** The latest of each peer. */
+  readonly #periods = new Map<ReplicaId, Period>();
+  readonly #carriedAt = new Map<ReplicaId, number>();
 
   constructor(ports: CongestionPorts) {
     this.#ports = ports;
   }
 
-  onCarrying(peer: ReplicaId): void {
+  onCarrying(peer: ReplicaId, progress: LinkProgress | undefined): void {
     const now = this.#ports.now();
-    const from = this.#hasCarried(peer, BREAK_MS) ? this.#periods.get(peer)!.from : now;
-    this.#periods.set(peer, { from, to: now });
+    this.#carriedAt.set(peer, now);
+    if (progress === undefined) return;
+    const { bytes, ms } = progress;
+    const last = this.#periods.get(peer);
+    const period =
+      last !== undefined && now - ms < last.endsAt ? last : { bytes: 0, ms: 0, blockedMs: 0, endsAt: 0 };
+    period.bytes += bytes;
+    period.ms += ms;
+    period.blockedMs += ms;
+    period.endsAt = now + ms + LATE_MS;
+    this.#periods.set(peer, period);
   }
 
-  isCongested(peer: ReplicaId): boolean {
-    if (!this.#hasCarried(peer, BREAK_MS)) return false;
-    const { from, to } = this.#periods.get(peer)!;
-    return to - from >= CONGESTED_AFTER_MS;
+  carriedAt(peer: ReplicaId): number {
+    return this.#carriedAt.get(peer) ?? Number.NEGATIVE_INFINITY;
+  }
+
+  onMessage(from: ReplicaId): void {
+    const period = this.#periods.get(from);
+    if (period !== undefined) period.blockedMs = 0;
+  }
+
+  /** Null unless the link to `peer` is congested. */
+  of(peer: ReplicaId): Readonly<Period> | null {
+    const period = this.#periods.get(peer);
+    if (period === undefined || period.ms < CONGESTED_AFTER_MS) return null;
+    return this.#ports.now() < period.endsAt + LATE_MS ? period : null;
   }
 
   /** Whether the link to `peer` cannot keep up with a quorum that does without it. */
   isStraggler(peer: ReplicaId): boolean {
-    return this.isCongested(peer) && this.hasFreeQuorum(BREAK_MS);
-  }
-
-  /** Whether there is a quorum on links that have delayed no message in the last `ms`. */
-  hasFreeQuorum(ms: number): boolean {
-    return this.#ports.isQuorumWith(this.#ports.linked().filter((peer) => !this.#hasCarried(peer, ms)));
-  }
-
-  #hasCarried(peer: ReplicaId, ms: number): boolean {
-    const period = this.#periods.get(peer);
-    return period !== undefined && this.#ports.now() < period.to + ms;
+    const ports = this.#ports;
+    return (
+      this.of(peer) !== null && ports.isQuorumWith(ports.linked().filter((each) => this.of(each) === null))
+    );
   }
 }

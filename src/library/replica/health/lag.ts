@@ -14,6 +14,8 @@ const FAR_BEHIND = say`this ${REPLICA} is far behind the others, so its calls ti
 export interface LagPorts {
   readonly requestTimeoutMs: number;
   now(): number;
+  /** For how long one message has blocked the link from the leader. Meanwhile it cannot hear what is chosen. */
+  blockedMs(): number;
   onCaughtUp(): void;
 }
 
@@ -42,6 +44,10 @@ export class Lag {
 
   /** Call this after every turn, and whenever the executor has run. `dueUpTo` is what it should have executed. */
   follow(appliedUpTo: Slot, dueUpTo: Slot): void {
+    if (this.#ports.blockedMs() >= this.#farBehindMs) {
+      this.#isFarBehind = true;
+      return;
+    }
     const goal = this.#goal;
     if (appliedUpTo >= dueUpTo) {
       this.#goal = null;

@@ -25,7 +25,15 @@ import { isSnapshotMessage, type SnapshotMessage } from "../../wire/snapshot-mes
 import { MemberRemoved } from "../members/member-error.js";
 import { listMembers } from "../members/member-status.js";
 import { MissingMembers, named } from "../members/missing-members.js";
-import type { Clock, EngineEvents, Identity, LinkFault, Network, NetworkHandlers } from "../ports.js";
+import type {
+  Clock,
+  EngineEvents,
+  Identity,
+  LinkFault,
+  LinkProgress,
+  Network,
+  NetworkHandlers,
+} from "../ports.js";
 import { type Bootstrap, type BootstrapStep, newDiskFault } from "./bootstrap.js";
 import { Forks, type ForksPorts } from "./forks.js";
 import type { KnownRuns } from "./known-runs.js";
@@ -67,6 +75,7 @@ export interface PeersOptions
 /** Gets the messages once the cluster is formed. */
 export interface Participant {
   post(event: Event): void;
+  onCarrying(peer: ReplicaId, progress: LinkProgress | undefined): void;
   onSnapshot(from: ReplicaId, message: SnapshotMessage): void;
   onProgram(from: ReplicaId, message: ProgramMessage): void;
   onBundle(from: ReplicaId, message: BundleMessage): void;
@@ -342,9 +351,9 @@ export class Peers implements NetworkHandlers {
     if (!this.#isStopped) this.#options.events.onHangUp?.(peer);
   }
 
-  onCarrying(peer: ReplicaId): void {
+  onCarrying(peer: ReplicaId, progress?: LinkProgress): void {
     if (this.#isStopped || !this.#listensTo(peer)) return;
-    this.#participant?.post({ kind: "carrying", peer });
+    this.#participant?.onCarrying(peer, progress);
   }
 
   onMessage(from: ReplicaId, message: PeerMessage): void {

@@ -134,7 +134,7 @@ export class Forwarder {
     this.#timer = null;
     if (askedAt === undefined) return;
     const deadline =
-      Math.max(askedAt, this.#answeredAt) +
+      Math.max(askedAt, this.#answeredAt, this.#replica.carriedAt(this.#replica.leader)) +
       Math.min(options.electionMs * 2 ** this.#silences, options.requestTimeoutMs);
     if (clock.now() < deadline) {
       this.#timer = clock.at(deadline, this.#checkSilence);

@@ -22,6 +22,8 @@ export interface GateAccess {
   readonly position: Position;
   /** Resolves when this replica has every transaction that was committed before the call. */
   catchUp(): Promise<void>;
+  /** Whether `catchUp` has to fence a commit whose outcome is unknown, however fresh the state is. */
+  readonly needsFence?: boolean;
   /** Only a database whose transactions run on top of those in flight has a chain. */
   readonly chain?: GateChain;
 }
@@ -119,7 +121,7 @@ export class WriteGate {
 
   /** Resolves when this replica has every transaction that was committed before the `mark`. */
   async catchUpTo(mark: number): Promise<void> {
-    if (mark > this.#freshMark) await this.refreshing(this.#access.catchUp());
+    if (mark > this.#freshMark || this.#access.needsFence) await this.refreshing(this.#access.catchUp());
   }
 
   /** For a read or a command that has just begun. Either ends only when all that came before it is applied here. */
