@@ -50,6 +50,8 @@ export const SINCE = {
   progressReports: 9,
   /** Objects: an effect makes a refusal final before it acts on it (O11). */
   finalRefusals: 9,
+  /** The database's write lock carries the latest time that SQL has had. */
+  timeWithLock: 9,
 } as const;
 
 /** The first release with each version. */

@@ -18,7 +18,7 @@ export class PageMachine implements StateMachine<Entry, boolean, never, never> {
 
   encode(entry: Entry, stamp?: Stamp): Uint8Array {
     const isStamped = entry.kind === "commit" && stamp !== undefined;
-    return encodeEntry(isStamped ? { ...entry, time: Math.floor(stamp.now) } : entry);
+    return encodeEntry(isStamped ? { ...entry, time: this.durable.time.at(stamp.now) } : entry);
   }
 
   decode(bytes: Uint8Array): Entry {

@@ -54,6 +54,11 @@ export class Pages implements BlockSource, ScratchDisk {
     return this.#store.state.table.memory.firstVersion;
   }
 
+  /** SQL's 'now', in milliseconds since 1970. */
+  now(): number {
+    return this.#store.time.at(this.#replica.wallNow());
+  }
+
   /** Whether a block that the kernel has not cached may take so long that the main thread must not read it. */
   isDiskBusy(): boolean {
     const { clock, isReadable } = this.#replica;

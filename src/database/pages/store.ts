@@ -20,6 +20,7 @@ import { recover, setAside } from "./saved/recovery.js";
 import { SavedFile } from "./saved/saved-file.js";
 import type { SharedFile } from "./sharing/link.js";
 import type { PageSizes } from "./sizes.js";
+import { LatestTime } from "./state/latest-time.js";
 import { PageState } from "./state/page-state.js";
 import { encodeSnapshot, receiveSnapshot } from "./state/snapshot-format.js";
 
@@ -33,6 +34,7 @@ export class PageStore implements DurableState {
   readonly sizes: PageSizes;
   readonly commitAfter: { readonly bytes: number; readonly ms: number };
   readonly pauseAboveBytes: number;
+  readonly time = new LatestTime();
   readonly #options: StoreOptions;
   /** The present state comes last. Empty before `openIn` and after `close`. */
   #states: PageState[] = [];
@@ -70,6 +72,7 @@ export class PageStore implements DurableState {
 
   /** Rule 7: the replica takes any other error for a refusal that all replicas share, and would go on. */
   apply(entry: Entry): boolean {
+    if (entry.kind === "commit") this.time.note(entry.time);
     try {
       return this.state.apply(entry);
     } catch (error) {

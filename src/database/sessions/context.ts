@@ -1,6 +1,6 @@
 // What all sessions of a replica share.
-import { WitnessMachine } from "../../library/for-products/replicas.js";
-import { refused } from "../../sqlite/shared/queries/sql-error.js";
+import { WitnessMachine, waitUntil } from "../../library/for-products/replicas.js";
+import { busy, refused } from "../../sqlite/shared/queries/sql-error.js";
 import type { SomeReplica } from "../../sqlite/shared/writers/some-replica.js";
 import { type GateAccess, WriteGate } from "../../sqlite/shared/writers/write-gate.js";
 import type { Timeouts } from "../../sqlite/shared/writers/writer-queue.js";
@@ -9,6 +9,7 @@ import type { Pages } from "../pages/pages.js";
 import type { Chain } from "../pages/proposing/chain.js";
 import { InPlace } from "../threads/in-place.js";
 import type { ThreadPlatform } from "../threads/port.js";
+import type { ThreadContext } from "../threads/thread.js";
 import { ThreadPool } from "../threads/thread-pool.js";
 import { Freshness } from "./freshness.js";
 import { Observations } from "./observations.js";
@@ -55,11 +56,14 @@ export class Context implements GateAccess {
     this.timeouts = timeouts;
     this.chain = pages.chain;
     this.gate = new WriteGate(this, timeouts.busyTimeoutMs, RESERVED_MS);
-    this.threads = new ThreadPool(
-      { platform, clock, report: (fault, cause) => replica.report(fault, cause) },
-      timeouts.busyTimeoutMs,
-    );
-    this.inPlace = new InPlace(platform, clock);
+    const forThreads: ThreadContext = {
+      platform,
+      clock,
+      sqlNow: () => pages.now(),
+      report: (fault, cause) => replica.report(fault, cause),
+    };
+    this.threads = new ThreadPool(forThreads, timeouts.busyTimeoutMs);
+    this.inPlace = new InPlace(forThreads);
     this.#freshness = new Freshness(replica, pages, timeouts.maxAgeMs ?? 0);
     this.#freshness
       .keepUp(() => this.refusalOfWitness !== null)
@@ -105,6 +109,14 @@ export class Context implements GateAccess {
   pinRecent(): Promise<Snapshot> {
     const isFresh = this.#freshness.isFresh && !this.needsFence;
     return isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
+  }
+
+  /** After a start, no statement runs until the clock has been compared with another (T1). */
+  async untilTimeIsReady(): Promise<void> {
+    const { replica } = this;
+    await waitUntil(replica, () => replica.isTimeReady, { at: this.gate.deadline() });
+    replica.checkOpen();
+    if (!replica.isTimeReady) throw busy("no other replica has confirmed the time: check the links to them");
   }
 
   newStream(): number {

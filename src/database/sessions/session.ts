@@ -339,6 +339,7 @@ export class Session {
     const onlyReads = task.mode === "readOnly" || (task.form !== "whole" && this.#home === null);
     const read = { task, snapshot: pinned ?? (await this.#pin(onlyReads)), client: this };
     try {
+      if (!context.replica.isTimeReady) await context.untilTimeIsReady();
       const done = await (this.#home !== null || createsTemporary
         ? readOn(context, context.threads.takeWriter(this.#home), read)
         : readAnywhere(context, read));

@@ -1,20 +1,18 @@
 // Most reads take less time than a message to a worker, so each is first tried on the main thread, under tight limits.
 // Rule: only a success counts. Any error may be due to those limits, so a worker runs the read again.
 import { assert } from "../../base/assert.js";
-import type { Clock } from "../../base/clock.js";
 import { IN_PLACE_BYTES } from "../engine/connection.js";
 import type { Snapshot } from "../pages/blocks.js";
 import { sizeOf, type Task, type TaskResult } from "./messages.js";
-import type { ThreadPlatform } from "./port.js";
 import { Runner } from "./runner.js";
+import type { ThreadContext } from "./thread.js";
 
 const READ_MS = 2;
 /** After reads have had this much of a turn of the event loop, the others wait for the next. */
 const TURN_MS = 5;
 
 export class InPlace {
-  readonly #platform: ThreadPlatform;
-  readonly #clock: Clock;
+  readonly #context: ThreadContext;
   /** It is made when a read needs it, and discarded once it has thrown or grown large. */
   #runner: Runner | null = null;
   /**
@@ -23,15 +21,14 @@ export class InPlace {
    */
   #turn: { readonly until: number; readonly ended: Promise<void> } | null = null;
 
-  constructor(platform: ThreadPlatform, clock: Clock) {
-    this.#platform = platform;
-    this.#clock = clock;
+  constructor(context: ThreadContext) {
+    this.#context = context;
   }
 
   /** Resolves with null if the task needs a reading worker. */
   async attempt(task: Task, snapshot: Snapshot): Promise<TaskResult | null> {
     if (task.queries.some((query) => sizeOf(query) > IN_PLACE_BYTES)) return null;
-    const clock = this.#clock;
+    const { clock } = this.#context;
     while (this.#turn !== null && clock.now() >= this.#turn.until) await this.#turn.ended;
     this.#turn ??= {
       until: clock.now() + TURN_MS,
@@ -55,8 +52,14 @@ export class InPlace {
   }
 
   #run(task: Task, snapshot: Snapshot): TaskResult | null {
-    this.#runner ??= new Runner(this.#platform.inPlaceHost(), null);
-    const reply = this.#runner.answer({ kind: "run", snapshot, draft: null, tasks: [task] });
+    this.#runner ??= new Runner(this.#context.platform.inPlaceHost(), null);
+    const reply = this.#runner.answer({
+      kind: "run",
+      now: this.#context.sqlNow(),
+      snapshot,
+      draft: null,
+      tasks: [task],
+    });
     assert(reply?.kind === "ran", "a read has nothing to seal");
     if (reply.isBloated) this.discard();
     const result = reply.results[0]!;

@@ -54,6 +54,8 @@ export interface TaskResult {
 
 export interface Run {
   readonly kind: "run";
+  /** SQL's 'now' for all its statements. No thread reads the time of day by itself. */
+  readonly now: number;
   /** Pinned until the reply, or with a draft until that is settled. */
   readonly snapshot: Snapshot;
   /** With the write lock: the id of the next state. The draft is sealed as soon as no transaction is open on it. */

@@ -3,8 +3,7 @@ import { randomFillSync } from "node:crypto";
 import { performance } from "../../runtime/timers.js";
 import type { RunnerHost } from "./runner.js";
 
-export const NODE_HOST: Pick<RunnerHost, "now" | "wallNow" | "fillRandom"> = {
+export const NODE_HOST: Pick<RunnerHost, "now" | "fillRandom"> = {
   now: () => performance.now(),
-  wallNow: () => Date.now(),
   fillRandom: (bytes) => randomFillSync(bytes),
 };

@@ -28,7 +28,7 @@ import {
 } from "./messages.js";
 import { abandoned, type Signals, timedOut } from "./signals.js";
 
-export interface RunnerHost extends Omit<EngineHost, "openScratch"> {
+export interface RunnerHost extends Omit<EngineHost, "openScratch" | "wallNow"> {
   readonly module: WasmModule;
   readonly blocks: BlockSource;
   readonly disk: ScratchDisk;
@@ -57,6 +57,7 @@ export class Runner {
   readonly #linked: LinkedBlocks;
   /** There is at most one draft at a time. It lasts from the first run that names it until it is settled. */
   #draft: Draft | null = null;
+  #wallNow = 0;
 
   constructor(host: RunnerHost, signals: Signals | null) {
     this.#host = host;
@@ -66,6 +67,7 @@ export class Runner {
       host.module,
       {
         ...host,
+        wallNow: () => this.#wallNow,
         openScratch: () => new ScratchFile(host.disk, host.sizes),
       },
       signals === null,
@@ -102,6 +104,7 @@ export class Runner {
   }
 
   #run(run: Run): Reply {
+    this.#wallNow = run.now;
     const view = this.#viewFor(run);
     const until = this.#host.now() + GROUP_MS;
     const results: TaskResult[] = [];

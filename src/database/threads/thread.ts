@@ -27,6 +27,7 @@ export class FatalTask extends SqlError {
 export interface ThreadContext {
   readonly platform: ThreadPlatform;
   readonly clock: Clock;
+  sqlNow(): number;
   report(fault: string, cause: unknown): void;
 }
 
@@ -73,8 +74,8 @@ export class Thread {
   }
 
   /** Rejects with an `SqlError`. */
-  async run(request: Run, clients: readonly TaskClient[]): Promise<Ran> {
-    const reply = await this.#call(request, clients);
+  async run(request: Omit<Run, "now">, clients: readonly TaskClient[]): Promise<Ran> {
+    const reply = await this.#call({ ...request, now: this.#context.sqlNow() }, clients);
     assert(reply.kind === "ran", "a reply fits its request");
     this.isBloated = reply.isBloated;
     return reply;

@@ -40,7 +40,7 @@ export class SimulatedThreads implements ThreadPlatform {
   }
 
   inPlaceHost(): RunnerHost {
-    const { clock, random, pages, sizes, progressMs = 0.1 } = this.#simulation;
+    const { random, pages, sizes, progressMs = 0.1 } = this.#simulation;
     let calls = 0;
     return {
       module: sqliteModule(),
@@ -51,7 +51,6 @@ export class SimulatedThreads implements ThreadPlatform {
         calls += 1;
         return calls * progressMs;
       },
-      wallNow: () => clock.wallNow(),
       fillRandom: (bytes) => bytes.set(bytes.map(() => random.below(256))),
     };
   }

@@ -13,11 +13,11 @@ function connect(database) {
 async function useDatabases(writer, reader) {
   await Promise.all([writer.ready(), reader.ready()]);
   const body = JSON.stringify({
-    requests: [{ type: "sequence", sql: "CREATE TABLE visits AS SELECT 7 AS n" }],
+    requests: [{ type: "sequence", sql: "CREATE TABLE visits AS SELECT unixepoch() AS n" }],
   });
   const answer = await writer.fetch("http://synod/v3/pipeline", { method: "POST", body });
   assert.equal((await answer.json()).results[0].type, "ok");
-  assert.equal((await connect(reader)("SELECT n FROM visits")).n, 7);
+  assert.equal((await connect(reader)("SELECT n FROM visits")).n, Math.floor(Date.now() / 1000));
   // This ends only if a timeout passes.
   await connect(writer)("BEGIN IMMEDIATE");
   await connect(writer)("DELETE FROM visits");

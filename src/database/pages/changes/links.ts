@@ -1,7 +1,14 @@
 // A *link* is a small commit that may still be in flight. The next transaction runs on top of it, in any thread and on
 // any replica, so it is plain data.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { type BlockSource, blockCount, type Snapshot, type StateId, ZERO_BLOCK } from "../blocks.js";
+import {
+  type BlockSource,
+  blockCount,
+  FIRST_ID,
+  type Snapshot,
+  type StateId,
+  ZERO_BLOCK,
+} from "../blocks.js";
 import { decodeId, encodeId } from "./entry.js";
 import { applyPatches, type Block } from "./patches.js";
 
@@ -22,12 +29,15 @@ export function stateAfter(snapshot: Snapshot, links: readonly Link[]): Snapshot
 export interface Handover {
   readonly start: StateId;
   readonly links: readonly Link[];
+  /** No statement of the links has had a later time of day. It is encoded as a last link without patches. */
+  readonly time?: number | undefined;
 }
 
-export function encodeHandover({ start, links }: Handover): Uint8Array {
+export function encodeHandover({ start, links, time }: Handover): Uint8Array {
   const writer = ByteWriter.forShort();
   encodeId(writer, start);
-  for (const { id, size, patches } of links) {
+  const ending = time === undefined ? [] : [{ id: FIRST_ID, size: time, patches: new Uint8Array(0) }];
+  for (const { id, size, patches } of [...links, ...ending]) {
     encodeId(writer, id);
     writer.varint(size);
     writer.bytes(patches);
@@ -49,7 +59,8 @@ export function decodeHandover(bytes: Uint8Array): Handover | null {
       patches: new Uint8Array(reader.bytes()),
     });
   }
-  return reader.failed ? null : { start, links };
+  const time = links.at(-1)?.id === FIRST_ID ? links.pop()!.size : undefined;
+  return reader.failed ? null : { start, links, time };
 }
 
 /** For one thread. It keeps the blocks of the last links, because its next transaction will have mostly the same. */

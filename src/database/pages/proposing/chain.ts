@@ -1,6 +1,8 @@
 // The small commits that are in flight, each on top of the last, so that a writer need not wait for their round. The
 // chain travels with the write lock. It is only a forecast of the log: rule 1 still decides about every entry.
 // Rule 8: nobody learns how a transaction has ended until all that it ran on top of is applied.
+
+import { allKnow } from "../../../base/protocol-versions.js";
 import { waitUntil } from "../../../library/for-products/replicas.js";
 import { FIRST_ID, type StateId } from "../blocks.js";
 import { decodeHandover, encodeHandover, type Link } from "../changes/links.js";
@@ -149,7 +151,10 @@ export class Chain {
     if (this.#received !== null || position === undefined) return this.#received ?? new Uint8Array(0);
     const last = this.ahead.at(-1)?.id ?? position;
     const links = this.#links.slice(0, 1 + this.#links.findIndex(({ id }) => id === last));
-    return encodeHandover({ start: links[0]?.base ?? position, links });
+    const time = allKnow(this.#replica.roster, "timeWithLock")
+      ? storeOf(this.#replica)?.time.value
+      : undefined;
+    return encodeHandover({ start: links[0]?.base ?? position, links, time });
   }
 
   receive(handover: Uint8Array): void {
@@ -161,6 +166,7 @@ export class Chain {
     while (this.#received !== null) {
       const received = this.#received;
       const handover = decodeHandover(received);
+      storeOf(this.#replica)?.time.note(handover?.time ?? 0);
       const states = handover === null ? [] : [handover.start, ...handover.links.map(({ id }) => id)];
       if (!states.some((id) => id === this.#position)) await catchUp();
       this.#links = handover?.links ?? this.#links;
