@@ -40,7 +40,7 @@ import { prismaMigrator } from "./sessions/prisma-migrator.js";
 import { MOST_OWN_STREAMS, Sessions } from "./sessions/sessions.js";
 import type { Sqlite3Module } from "./sqlite3/api.js";
 import { sqlite3Of } from "./sqlite3/module.js";
-import { nodeInspector, nodeThreads } from "./threads/node-threads.js";
+import { nodeInspector, nodeThreads, processBudget } from "./threads/node-threads.js";
 import { checkWatch, type DatabaseWatchOptions } from "./watch-options.js";
 
 /**
@@ -202,7 +202,7 @@ function start(
     replica,
     pages,
     nodeThreads(pages, isInMemory ? null : pagesFolder(resolve(options.dataDir))),
-    timeouts,
+    { ...timeouts, memory: processBudget() },
   );
   const { logger, metrics } = options;
   if (metrics) addSqlMetrics(metrics, sessions.context);

@@ -33,8 +33,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     name: "engine stale memory",
     what: "views of the memory are kept when it grows",
     file: "src/database/engine/instance.ts",
-    find: "GROWTH_BYTES) / PAGE_BYTES));",
-    replace: "GROWTH_BYTES) / PAGE_BYTES)); if (wanted > 30e6) return true;",
+    find: "this.#memory.grow(pages);",
+    replace: "this.#memory.grow(pages); if (wanted > 30e6) return true;",
     tests: CONNECTION,
   },
   {

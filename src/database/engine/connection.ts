@@ -3,9 +3,8 @@
 import { assert } from "../../base/assert.js";
 import type { Query } from "../../sqlite/shared/hrana/backend.js";
 import type { Description } from "../../sqlite/shared/hrana/responses.js";
-import type { StoredValue } from "../../sqlite/shared/native/connection.js";
 import { valuesFor } from "../../sqlite/shared/queries/arguments.js";
-import { answerTooBig, bytesOf, NO_RESULT, type Result } from "../../sqlite/shared/queries/results.js";
+import { NO_RESULT, type Result } from "../../sqlite/shared/queries/results.js";
 import { orError, orThrow, refused, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { ALLOW, DENY, Facts, PRAGMAS_THAT_ANSWER } from "./authorizer.js";
 import { CarriedValues } from "./carried-values.js";
@@ -14,8 +13,10 @@ import { DatabaseFile } from "./database-file.js";
 import { checkDrop } from "./dropped-table.js";
 import type { Access, Counter, Engine } from "./engine.js";
 import { errorOfFile, Handle } from "./handle.js";
+import type { MemoryAccount } from "./memory-budget.js";
 import { valuesOrNulls } from "./optional-arguments.js";
 import type { Prepared } from "./prepared.js";
+import { RowCollector } from "./row-collector.js";
 import { headOf, meansOn, withBackticks } from "./sql-text.js";
 import { STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
 import { Draft, type View } from "./views.js";
@@ -32,6 +33,7 @@ export interface Conditions {
   readonly doubleQuotedText?: boolean | undefined;
   /** For the rows. */
   readonly mostBytes: number;
+  readonly memory?: MemoryAccount | undefined;
   /** Asked often. An error ends the statement. */
   interruption(): SqlError | null;
 }
@@ -62,6 +64,7 @@ const MOST_CACHED = 200;
 const LONGEST_CACHED = 4096;
 
 const OF_ROWS = ["INSERT", "REPLACE", "UPDATE", "DELETE", "WITH"];
+const READING = ["SELECT", "VALUES", "WITH", "EXPLAIN"];
 const OF_SCHEMA = ["CREATE", "DROP", "ALTER", "VACUUM"];
 /** Others, above all pragmas, do a part of their work when they are compiled. */
 const CACHED = [...OF_ROWS, "SELECT", "VALUES", "BEGIN", "COMMIT", "ROLLBACK"];
@@ -217,9 +220,11 @@ export class Connection {
     if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)
       checkDrop(this.handle, facts.droppedTable);
     prepared.bind((query.hasOptionalArguments ? valuesOrNulls : valuesFor)(prepared.parameters, query));
+    const collector = new RowCollector(prepared, conditions.mostBytes, conditions.memory);
     const found = this.#forClient({ facts, conditions, prepared, reason: null }, () =>
-      this.#collect(prepared, query, conditions.mostBytes),
+      this.#collect(prepared, query, collector),
     );
+    if (found instanceof SqlError) collector.discard();
     if (prepared.isRunning && !prepared.isReadOnly) this.#undo(prepared);
     const changesRows = writes && OF_ROWS.includes(facts.verb);
     const { values } = this;
@@ -228,32 +233,34 @@ export class Connection {
       values.hasWritten ||= writes;
       values.hasInserted ||= changesRows && facts.inserts;
     }
-    const { rows, bytes } = orThrow(found);
+    orThrow(found);
+    const { rows, packed, bytes, memoryBytes } = collector.collected;
     return {
       columns: prepared.columns,
       rows,
+      packed,
       bytes,
+      memoryBytes,
       changes: changesRows ? Number(values.counter("changes")) : 0,
       rowid: changesRows ? values.counter("last_insert_rowid") : null,
     };
   }
 
-  #collect(
-    prepared: Prepared,
-    { wantsRows, stopsAtFirstRow }: Query,
-    mostBytes: number,
-  ): Pick<Result, "rows" | "bytes"> {
-    const rows: StoredValue[][] = [];
-    let bytes = 0;
+  #collect(prepared: Prepared, { wantsRows, stopsAtFirstRow }: Query, collector: RowCollector): void {
     while (prepared.step()) {
       if (!wantsRows) continue;
-      const row = prepared.row(mostBytes - bytes);
-      bytes += bytesOf(row);
-      if (bytes > mostBytes) throw answerTooBig();
-      rows.push(row);
+      collector.add();
       if (stopsAtFirstRow && prepared.isReadOnly) break;
     }
-    return { rows, bytes };
+  }
+
+  /** Only reads ask the budget, because no export may make a migration fail. */
+  #mayGrow(active: Active, bytes: number): boolean {
+    const { facts, prepared, conditions } = active;
+    if (!READING.includes(facts.verb) || prepared?.isReadOnly === false) return true;
+    const refusal = conditions.memory?.take(bytes) ?? null;
+    active.reason ??= refusal?.code === "SQLITE_TOOBIG" ? sqliteError(Code.NOMEM, refusal.message) : refusal;
+    return refusal === null;
   }
 
   /** For a write whose rows we cannot take. A reset would commit it. */
@@ -305,7 +312,10 @@ export class Connection {
   /** Only during `work` do the hooks apply: our own statements are neither refused nor interrupted. */
   #forClient<T>(active: Active, work: () => T): T | SqlError {
     this.#active = active;
+    const { instance } = this.handle.engine;
+    instance.mayGrow = (bytes) => this.#mayGrow(active, bytes);
     const outcome = orError(work);
+    instance.mayGrow = null;
     this.#active = null;
     // An interrupted integrity_check reports that in its rows, and a write that ends regardless has taken effect.
     const isSpoiled =

@@ -10,6 +10,8 @@ const MOST_BYTES = 1 << 30;
 const GROWTH_BYTES = 4 << 20;
 /** The binary's own stack has 512 KiB, and overflows into its data unnoticed. Nested triggers can need 900 KiB. */
 const STACK_BYTES = 16 << 20;
+/** With the stack, which is hardly touched, a full cache and a sort. */
+const USUAL_BYTES = 40 << 20;
 const ENOSYS = 52;
 
 export const I32 = 0x7f;
@@ -21,6 +23,8 @@ export class Instance {
   readonly #memory: WasmMemory;
   bytes: Buffer;
   view: DataView;
+  /** If it is set, it is asked before the memory grows beyond its usual size. It never shrinks. */
+  mayGrow: ((bytes: number) => boolean) | null = null;
 
   constructor(module: WasmModule) {
     this.#memory = new wasm.Memory({ initial: INITIAL_BYTES / PAGE_BYTES, maximum: MOST_BYTES / PAGE_BYTES });
@@ -53,8 +57,11 @@ export class Instance {
   }
 
   #growTo(wanted: number): boolean {
+    const pages = Math.ceil(Math.max(wanted - this.bytes.length, GROWTH_BYTES) / PAGE_BYTES);
+    const beyond = pages * PAGE_BYTES - Math.max(0, USUAL_BYTES - this.bytes.length);
+    if (beyond > 0 && this.mayGrow?.(beyond) === false) return false;
     try {
-      this.#memory.grow(Math.ceil(Math.max(wanted - this.bytes.length, GROWTH_BYTES) / PAGE_BYTES));
+      this.#memory.grow(pages);
     } catch (error) {
       if (error instanceof RangeError) return false;
       throw error;

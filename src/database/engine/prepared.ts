@@ -1,6 +1,7 @@
 // A compiled statement, and the conversion of its values between SQLite and JavaScript.
 import type { StoredValue } from "../../sqlite/shared/native/connection.js";
 import type { Parameters } from "../../sqlite/shared/queries/arguments.js";
+import type { LentValue } from "../../sqlite/shared/queries/packed-rows.js";
 import { answerTooBig, type Column } from "../../sqlite/shared/queries/results.js";
 import { Code, outOfMemory } from "./codes.js";
 import type { Engine } from "./engine.js";
@@ -103,6 +104,20 @@ export class Prepared {
       }
     }
     return row;
+  }
+
+  /** One value of the row. Its bytes are valid until the next call into SQLite. */
+  lend(column: number): Exclude<LentValue, string> {
+    const api = this.#api;
+    const type = api.sqlite3_column_type(this.#pointer, column);
+    if (type === Type.null) return null;
+    if (type === Type.integer) return api.sqlite3_column_int64(this.#pointer, column);
+    if (type === Type.float) return api.sqlite3_column_double(this.#pointer, column);
+    const length = api.sqlite3_column_bytes(this.#pointer, column);
+    const content = api.sqlite3_column_blob(this.#pointer, column);
+    if (content === 0 && length > 0) throw outOfMemory();
+    const bytes = this.#instance.bytesAt(content, length);
+    return type === Type.text ? { utf8: bytes } : bytes;
   }
 
   #copy(type: number, content: Pointer, length: number): string | Uint8Array {

@@ -4,6 +4,7 @@ import { busy, refused } from "../../sqlite/shared/queries/sql-error.js";
 import type { SomeReplica } from "../../sqlite/shared/writers/some-replica.js";
 import { type GateAccess, WriteGate } from "../../sqlite/shared/writers/write-gate.js";
 import type { Timeouts } from "../../sqlite/shared/writers/writer-queue.js";
+import { MemoryBudget } from "../engine/memory-budget.js";
 import type { Snapshot, StateId } from "../pages/blocks.js";
 import type { Pages } from "../pages/pages.js";
 import type { Chain } from "../pages/proposing/chain.js";
@@ -21,6 +22,8 @@ export interface SessionTimeouts extends Timeouts {
   readonly statementTimeoutMs: number;
   readonly maxAgeMs?: number;
   readonly doubleQuotedText?: boolean;
+  /** Default: one of its own, without a limit. */
+  readonly memory?: MemoryBudget;
 }
 
 export class Context implements GateAccess {
@@ -32,6 +35,9 @@ export class Context implements GateAccess {
   readonly gate: WriteGate;
   readonly threads: ThreadPool;
   readonly inPlace: InPlace;
+  readonly memory: MemoryBudget;
+  /** It settles when the reads that have found no memory have had their turns. */
+  readsWithoutMemory: Promise<unknown> = Promise.resolve();
   readonly observations = new Observations();
   /** These streams are about to get their first temporary objects, and already count towards the limit on those. */
   readonly futureTenants = new Set<number>();
@@ -56,9 +62,11 @@ export class Context implements GateAccess {
     this.timeouts = timeouts;
     this.chain = pages.chain;
     this.gate = new WriteGate(this, timeouts.busyTimeoutMs, RESERVED_MS);
+    this.memory = timeouts.memory ?? new MemoryBudget(Number.POSITIVE_INFINITY);
     const forThreads: ThreadContext = {
       platform,
       clock,
+      memory: this.memory,
       sqlNow: () => pages.now(),
       report: (fault, cause) => replica.report(fault, cause),
     };

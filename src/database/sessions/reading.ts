@@ -1,22 +1,55 @@
 // Runs a task without the write lock, on a snapshot that the caller has pinned.
-import type { Client } from "../../sqlite/shared/writers/writer-queue.js";
+
+import { pause } from "../../library/for-products/replicas.js";
+import { freeChunks } from "../../sqlite/shared/queries/packed-rows.js";
+import { busy } from "../../sqlite/shared/queries/sql-error.js";
+import { MEMORY_IS_TAKEN } from "../engine/memory-budget.js";
 import type { Snapshot } from "../pages/blocks.js";
 import type { Task } from "../threads/messages.js";
+import type { TaskClient } from "../threads/signals.js";
 import type { Thread } from "../threads/thread.js";
 import type { Context } from "./context.js";
 import { type Done, doneOn } from "./writers.js";
 
+const AGAIN_MS = 250;
+
 export interface Read {
   readonly task: Task;
   readonly snapshot: Snapshot;
-  readonly client: Client;
+  readonly client: TaskClient;
 }
 
 /** For a stream without temporary objects. */
 export async function readAnywhere(context: Context, read: Read): Promise<Done> {
   const result = context.pages.isDiskBusy() ? null : await context.inPlace.attempt(read.task, read.snapshot);
   if (result !== null) return { result, thread: null };
-  return readOn(context, await context.threads.takeReader(read.client), read);
+  const deadline = context.gate.deadline();
+  const done = await readInWorker(context, read);
+  if (done !== null) return done;
+  // One at a time, or each would again take a part of what the others need.
+  const again = (): Promise<Done> => readAgain(context, read, deadline);
+  const turn = context.readsWithoutMemory.then(again);
+  context.readsWithoutMemory = Promise.allSettled([turn]).then(() => null);
+  return turn;
+}
+
+/** Resolves with null if other answers have the memory. */
+async function readInWorker(context: Context, read: Read): Promise<Done | null> {
+  const done = await readOn(context, await context.threads.takeReader(read.client), read);
+  if (done.result.failure?.message !== MEMORY_IS_TAKEN) return done;
+  for (const { packed } of done.result.results) freeChunks(packed);
+  read.client.holdMemory?.(0);
+  return null;
+}
+
+async function readAgain(context: Context, read: Read, deadline: number): Promise<Done> {
+  const { replica } = context;
+  while (replica.clock.now() < deadline && !read.client.isGone) {
+    const done = await readInWorker(context, read);
+    if (done !== null) return done;
+    await pause(replica, AGAIN_MS);
+  }
+  throw busy(MEMORY_IS_TAKEN);
 }
 
 /** Releases the thread. */

@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.js";
 import type { Query } from "../../sqlite/shared/hrana/backend.js";
 import type { Description } from "../../sqlite/shared/hrana/responses.js";
 import { sqlErrorOf } from "../../sqlite/shared/queries/replica-errors.js";
-import { NO_RESULT, type Outcome } from "../../sqlite/shared/queries/results.js";
+import { NO_RESULT, type Outcome, unpacked } from "../../sqlite/shared/queries/results.js";
 import { busy, clientHasGone, idleForTooLong, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { Mode } from "../engine/connection.js";
 import { withoutLiterals } from "../engine/sql-text.js";
@@ -87,6 +87,7 @@ export class Session {
   #idleTimer: unknown;
   /** The latest statement began during this exclusive work. It is null if there was none. */
   #begunDuring: symbol | null = null;
+  #releaseMemory: (() => void) | null = null;
   /** They travel with each task and come back with its result, so the next task can use another connection. */
   values: StreamValues;
   /** This counts the session's tasks that have committed something. */
@@ -138,7 +139,11 @@ export class Session {
       if (this.isAutocommit && !this.#rebuild.isWatched) this.#leaveTurn();
     }
     const result = await this.#step(queries, () => this.#dispatch(queries, mostBytes));
-    return result instanceof SqlError ? [result] : result === null ? [NO_RESULT] : outcomesOf(result);
+    return result instanceof SqlError
+      ? [result]
+      : result === null
+        ? [NO_RESULT]
+        : outcomesOf(result, queries);
   }
 
   /** Outside a transaction: runs the statements as one. An error instead of outcomes is about all of them. */
@@ -147,7 +152,7 @@ export class Session {
     const result = await this.#step(mode === "prisma" ? queries.map(asLogged) : queries, () =>
       this.#runAlone(this.#taskOf(queries, "whole", mostBytes, mode)),
     );
-    return result instanceof SqlError ? result : outcomesOf(result);
+    return result instanceof SqlError ? result : outcomesOf(result, queries);
   }
 
   async describe(sql: string): Promise<Description> {
@@ -162,6 +167,12 @@ export class Session {
     if (result instanceof SqlError) throw result;
     if (result.failure !== null) throw errorOf(result.failure);
     return result.description!;
+  }
+
+  /** For results that wait for their commit. They replace those of an earlier attempt. */
+  holdMemory(bytes: number): void {
+    this.#releaseMemory?.();
+    this.#releaseMemory = bytes === 0 ? null : this.#context.memory.hold(bytes);
   }
 
   /** Interrupts its statement, or takes it out of the queue of writers. */
@@ -209,6 +220,7 @@ export class Session {
       if (error.code === "SQLITE_BUSY") this.#context.busyCalls += 1;
       return error;
     } finally {
+      this.holdMemory(0);
       this.isAmongWriters = false;
       if (this.#transaction?.kind === "writing") this.#watchIdleness();
       else {
@@ -490,6 +502,7 @@ function asLogged({ sql }: Query): Query {
   return plainQuery(withoutLiterals(sql, `'"`));
 }
 
-function outcomesOf({ results, failure }: TaskResult): Outcome[] {
-  return failure === null ? results : [...results, errorOf(failure)];
+function outcomesOf({ results, failure }: TaskResult, queries: readonly Query[]): Outcome[] {
+  const outcomes = results.map((result, i) => (queries[i]!.takesPacked ? result : unpacked(result)));
+  return failure === null ? outcomes : [...outcomes, errorOf(failure)];
 }

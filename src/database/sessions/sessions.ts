@@ -46,6 +46,7 @@ export class Sessions {
     const { context, writers } = this;
     return {
       replica: context.replica,
+      memory: context.memory,
       idleTransactionMs: context.timeouts.idleTransactionMs,
       open(state) {
         const values = state === undefined ? NEW_STREAM : decodeValues(state);

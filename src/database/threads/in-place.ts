@@ -8,6 +8,8 @@ import { Runner } from "./runner.js";
 import type { ThreadContext } from "./thread.js";
 
 const READ_MS = 2;
+/** Rows count towards the budget for answers only after the read. */
+const ANSWER_BYTES = { usual: 256 << 10, scarce: 4 << 10 };
 /** After reads have had this much of a turn of the event loop, the others wait for the next. */
 const TURN_MS = 5;
 
@@ -28,16 +30,18 @@ export class InPlace {
   /** Resolves with null if the task needs a reading worker. */
   async attempt(task: Task, snapshot: Snapshot): Promise<TaskResult | null> {
     if (task.queries.some((query) => sizeOf(query) > IN_PLACE_BYTES)) return null;
-    const { clock } = this.#context;
+    const { clock, memory } = this.#context;
     while (this.#turn !== null && clock.now() >= this.#turn.until) await this.#turn.ended;
+    if (memory.usedBytes >= memory.totalBytes) return null;
     this.#turn ??= {
       until: clock.now() + TURN_MS,
       ended: new Promise<void>((resolve) => clock.soon(resolve)).then(() => {
         this.#turn = null;
       }),
     };
+    const mostBytes = Math.min(task.mostBytes, memory.isScarce ? ANSWER_BYTES.scarce : ANSWER_BYTES.usual);
     try {
-      return this.#run({ ...task, timeoutMs: READ_MS }, snapshot);
+      return this.#run({ ...task, timeoutMs: READ_MS, mostBytes }, snapshot);
     } catch (error) {
       this.discard();
       // The stack has overflowed. That of a worker is larger.

@@ -1,9 +1,11 @@
 // The threads of Node.js: workers that run SQL for a replica, and those that examine a file.
 import { once } from "node:events";
-import { availableParallelism } from "node:os";
+import { availableParallelism, totalmem } from "node:os";
+import { getHeapStatistics } from "node:v8";
 import { Worker } from "node:worker_threads";
 import { type CancelSignal, untilCanceled } from "../../base/cancel.js";
 import type { Inspection } from "../engine/inspection.js";
+import { MemoryBudget } from "../engine/memory-budget.js";
 import { sqliteModule } from "../engine/sqlite-module.js";
 import type { Pages } from "../pages/pages.js";
 import type { Inspector } from "../pages/plain-files.js";
@@ -13,6 +15,15 @@ import { NODE_HOST } from "./node-host.js";
 import type { ThreadPlatform } from "./port.js";
 import type { Job } from "./worker.js";
 import { WORKER_SOURCE } from "./worker-source.js";
+
+let budget: MemoryBudget | undefined;
+
+/** For all databases of this process. A small heap says that memory is short, also where no container does. */
+export function processBudget(): MemoryBudget {
+  const memory = Math.min(totalmem(), process.constrainedMemory?.() || totalmem());
+  budget ??= new MemoryBudget(Math.min(memory / 6, getHeapStatistics().heap_size_limit / 4));
+  return budget;
+}
 
 function startWorker(job: Job): Worker {
   return new Worker(WORKER_SOURCE, {
@@ -40,7 +51,13 @@ export function nodeThreads(pages: Pages, folder: string | null): ThreadPlatform
     }),
     start(signals, { onReply, onDeath }) {
       const { link, close } = serveBlocks(pages);
-      const worker = startWorker({ kind: "serve", link, folder, signals: signals.words });
+      const worker = startWorker({
+        kind: "serve",
+        link,
+        folder,
+        signals: signals.words,
+        memory: signals.memory.shared,
+      });
       worker.on("message", onReply).on("error", onDeath).on("messageerror", onDeath);
       worker.on("exit", (status) => {
         close();

@@ -209,7 +209,7 @@ export class Runner {
       if (signals !== null) deadline = this.#host.now() + timeoutMs;
       const reason = interruption();
       if (reason !== null) throw reason;
-      return { mode, doubleQuotedText, mostBytes, interruption };
+      return { mode, doubleQuotedText, mostBytes, memory: signals?.memory, interruption };
     };
   }
 }

@@ -3,6 +3,7 @@
 import type { SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import type { Client } from "../../sqlite/shared/writers/writer-queue.js";
 import { Code, sqliteError } from "../engine/codes.js";
+import type { MemoryAccount } from "../engine/memory-budget.js";
 
 /** One request has at most this many tasks. */
 export const MOST_TASKS = 256;
@@ -15,13 +16,20 @@ const ClientState = { ordinary: 0, gone: 1, unlimited: 2 } as const;
 export interface TaskClient extends Client {
   /** While this is true, the task's time limit does not apply. */
   readonly isUnlimited?: boolean;
+  /** Its results have arrived, and no longer count for the worker. */
+  holdMemory?(bytes: number): void;
 }
 
 export class Signals {
   /** Only the worker writes the words `TASK` and `STATEMENTS`, and only the main thread writes those of the clients. */
   readonly words: Int32Array;
+  readonly memory: MemoryAccount;
 
-  constructor(words: Int32Array = new Int32Array(new SharedArrayBuffer(4 * (FIRST_CLIENT + MOST_TASKS)))) {
+  constructor(
+    memory: MemoryAccount,
+    words: Int32Array = new Int32Array(new SharedArrayBuffer(4 * (FIRST_CLIENT + MOST_TASKS))),
+  ) {
+    this.memory = memory;
     this.words = words;
   }
 

@@ -6,6 +6,9 @@ import type { Client } from "../../sqlite/shared/writers/writer-queue.js";
 import { Thread, type ThreadContext, WATCH_MS } from "./thread.js";
 
 const MOST_READERS = 8;
+const LEAST_READERS = 4;
+/** About what a reader takes outside the budget for answers. So a small process has fewer of them. */
+const READER_BYTES = 28 << 20;
 const MOST_WRITERS = 4;
 const IDLE_MS = 30_000;
 
@@ -118,9 +121,13 @@ export class ThreadPool {
 
   /** More readers than cores help only if all of them have slow statements. */
   #mayAddReader(): boolean {
-    const { clock, platform } = this.#context;
+    const { clock, platform, memory } = this.#context;
+    const most = Math.min(
+      MOST_READERS,
+      Math.max(LEAST_READERS, Math.floor(memory.totalBytes / READER_BYTES)),
+    );
     const areSlow = this.#readers.every(({ usedAt }) => clock.now() >= usedAt + 4 * WATCH_MS);
-    return this.#readers.length < MOST_READERS && (this.#readers.length < platform.cores || areSlow);
+    return this.#readers.length < most && (this.#readers.length < platform.cores || areSlow);
   }
 
   #reviewWaiting(): void {

@@ -3,8 +3,10 @@
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
+import { memoryOf } from "../../sqlite/shared/queries/results.js";
 import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
 import { Code, sqliteError } from "../engine/codes.js";
+import type { MemoryBudget } from "../engine/memory-budget.js";
 import type { Piece } from "../pages/changes/overlay.js";
 import { errorOf, type Notice, type Ran, type Reply, type Request, type Run } from "./messages.js";
 import type { ThreadPlatform, WorkerPort } from "./port.js";
@@ -13,6 +15,8 @@ import { abandoned, Signals, type TaskClient, timedOut } from "./signals.js";
 export const WATCH_MS = 50;
 /** How long a statement gets to end itself. */
 const GRACE_MS = 500;
+/** An idle worker may keep this much of the budget for answers. */
+const IDLE_SHARE = 1 / 32;
 
 /** The worker has ended because of one task. The others of its request can run again. */
 export class FatalTask extends SqlError {
@@ -27,6 +31,7 @@ export class FatalTask extends SqlError {
 export interface ThreadContext {
   readonly platform: ThreadPlatform;
   readonly clock: Clock;
+  readonly memory: MemoryBudget;
   sqlNow(): number;
   report(fault: string, cause: unknown): void;
 }
@@ -41,7 +46,7 @@ interface Call {
 
 export class Thread {
   readonly #context: ThreadContext;
-  readonly #signals = new Signals();
+  readonly #signals: Signals;
   readonly #port: WorkerPort;
   /** These calls are unanswered, oldest first. Only the first has been sent to the worker. */
   readonly #calls: Call[] = [];
@@ -62,6 +67,7 @@ export class Thread {
 
   constructor(context: ThreadContext) {
     this.#context = context;
+    this.#signals = new Signals(context.memory.openAccount());
     this.usedAt = context.clock.now();
     this.#port = context.platform.start(this.#signals, {
       onReply: (reply) => this.#onReply(reply),
@@ -75,9 +81,8 @@ export class Thread {
 
   /** Rejects with an `SqlError`. */
   async run(request: Omit<Run, "now">, clients: readonly TaskClient[]): Promise<Ran> {
-    const reply = await this.#call({ ...request, now: this.#context.sqlNow() }, clients);
+    const reply = await this.#call({ now: this.#context.sqlNow(), ...request }, clients);
     assert(reply.kind === "ran", "a reply fits its request");
-    this.isBloated = reply.isBloated;
     return reply;
   }
 
@@ -99,7 +104,8 @@ export class Thread {
 
   /** Its requests fail with `error`, and so do later ones. */
   end(error = busy("the thread that had this connection has ended, and nothing was written")): Promise<void> {
-    this.#ended ??= { error, done: this.#port.terminate() };
+    const { memory } = this.#signals;
+    this.#ended ??= { error, done: this.#port.terminate().then(() => memory.giveBack(memory.bytes)) };
     this.#context.clock.cancel(this.#timer);
     for (const call of this.#calls.splice(0)) call.reject(error);
     return this.#ended.done;
@@ -127,9 +133,22 @@ export class Thread {
   #onReply(reply: Reply): void {
     const call = this.#calls.shift();
     this.usedAt = this.#context.clock.now();
+    if (call !== undefined && reply.kind !== "piece") this.#takeOverMemory(call, reply);
     if (reply.kind === "failed") call?.reject(errorOf(reply.failure));
     else call?.resolve(reply);
     this.#postNext();
+  }
+
+  /** What stays in the worker's account is freed only by its end. */
+  #takeOverMemory({ clients }: Call, reply: Reply): void {
+    const { memory } = this.#signals;
+    const ran = reply.kind === "ran" ? reply : null;
+    for (const [i, { results }] of ran?.results.entries() ?? []) {
+      const bytes = memoryOf(results);
+      clients[i]!.holdMemory?.(bytes);
+      memory.giveBack(bytes);
+    }
+    this.isBloated = ran?.isBloated === true || memory.bytes > IDLE_SHARE * this.#context.memory.totalBytes;
   }
 
   #onDeath(cause: unknown): void {

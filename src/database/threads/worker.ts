@@ -2,13 +2,14 @@
 import { dirname } from "node:path";
 import { parentPort, workerData } from "node:worker_threads";
 import { type Inspection, inspect } from "../engine/inspection.js";
+import { MemoryAccount, type SharedAccount } from "../engine/memory-budget.js";
 import type { WasmModule } from "../engine/wasm.js";
 import { MemoryFolder } from "../pages/files/memory-folder.js";
 import { nodeScratchDisk } from "../pages/files/node-disk.js";
 import { openPlainFile } from "../pages/files/plain-file.js";
 import { WorkerBlocks } from "../pages/sharing/worker-blocks.js";
 import { PAGE_SIZES } from "../pages/sizes.js";
-import type { Notice, Request } from "./messages.js";
+import type { Notice, Reply, Request } from "./messages.js";
 import { NODE_HOST } from "./node-host.js";
 import { Runner } from "./runner.js";
 import { Signals } from "./signals.js";
@@ -18,6 +19,7 @@ export type Job =
       readonly kind: "serve";
       readonly link: ConstructorParameters<typeof WorkerBlocks>[0];
       readonly folder: string | null;
+      readonly memory: SharedAccount;
       readonly signals: Int32Array;
     }
   | { readonly kind: Inspection; readonly path: string };
@@ -27,12 +29,17 @@ if (job.kind === "serve") {
   const blocks = new WorkerBlocks(job.link, job.folder !== null);
   const disk = job.folder === null ? new MemoryFolder() : nodeScratchDisk(job.folder);
   const host = { ...NODE_HOST, module, blocks, disk, sizes: PAGE_SIZES };
-  const runner = new Runner(host, new Signals(job.signals));
+  const runner = new Runner(host, new Signals(new MemoryAccount(job.memory), job.signals));
   parentPort!.on("message", (message: Request | Notice) => {
     const reply = runner.answer(message);
-    // A full piece has a buffer of its own, which would be garbage here.
-    const isFull = reply?.kind === "piece" && reply.piece.patches.length >= PAGE_SIZES.pieceBytes;
-    if (reply !== null)
-      parentPort!.postMessage(reply, isFull ? [reply.piece.patches.buffer as ArrayBuffer] : []);
+    if (reply !== null) parentPort!.postMessage(reply, buffersOf(reply));
   });
 } else inspect(job.kind, module, openPlainFile(job.path), nodeScratchDisk(dirname(job.path)));
+
+/** These move to the main thread, because they would be garbage here. */
+function buffersOf(reply: Reply): ArrayBuffer[] {
+  if (reply.kind === "ran")
+    return reply.results.flatMap(({ results }) => results.flatMap(({ packed = [] }) => packed));
+  const isFull = reply.kind === "piece" && reply.piece.patches.length >= PAGE_SIZES.pieceBytes;
+  return isFull ? [reply.piece.patches.buffer as ArrayBuffer] : [];
+}

@@ -12,6 +12,7 @@ import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 import type { Backend } from "../hrana/backend.js";
 import { HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
 import type { CheckedListenOptions, DatabaseListener } from "./listen-options.js";
+import { sendPieces } from "./send-pieces.js";
 
 /** Connections beyond one for each stream, so that a client is told about that limit. */
 const SPARE_CONNECTIONS = 100;
@@ -34,10 +35,18 @@ export async function listen(
   const service = new HranaService(backend, options, options.url);
   const create = options[OWN_SERVER] ?? ((onRequest: RequestListener) => serverOf(tls, onRequest));
   const server = create((request, response) => {
-    const send = ({ status, body }: HttpAnswer): void => {
+    const send = ({ status, body, large }: HttpAnswer): void => {
       // Otherwise the rest of a refused request would be read.
       const connection = request.complete ? {} : { connection: "close" };
-      response.writeHead(status, { "content-type": "application/json", ...connection }).end(body);
+      response.writeHead(status, { "content-type": "application/json", ...connection });
+      if (large === undefined) response.end(body);
+      else
+        sendPieces(large.pieces, response, backend)
+          .catch((error: unknown) => {
+            request.socket.destroy();
+            replica.report(`an answer of the database has failed: ${messageOf(error)}`, error);
+          })
+          .finally(() => large.rows.free());
     };
     const gone = new AbortController();
     response.on("close", () => {
@@ -119,7 +128,7 @@ async function answerTo(
       "SQLITE_TOOBIG",
       `a request may have ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
     );
-  return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString(), gone);
+  return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString(), gone, true);
 }
 
 export function hasToken({ headers }: IncomingMessage, authToken: string): boolean {

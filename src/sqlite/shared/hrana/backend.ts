@@ -6,7 +6,15 @@ import type { SqlError } from "../queries/sql-error.js";
 import type { SomeReplica } from "../writers/some-replica.js";
 import type { Description } from "./responses.js";
 
+/** The budget that all answers share. */
+export interface AnswerMemory {
+  readonly isScarce: boolean;
+  /** Counts memory that is in use already. Call the result once, when it is free. */
+  hold(bytes: number): () => void;
+}
+
 export interface Backend {
+  readonly memory?: AnswerMemory;
   readonly replica: SomeReplica;
   readonly idleTransactionMs: number;
   /** A new session, or one that goes on from an `idleState`. Undefined if the text is not such a state. */
@@ -16,6 +24,8 @@ export interface Backend {
 export interface Query extends Arguments {
   readonly sql: string;
   readonly wantsRows: boolean;
+  /** The caller can read `Result.packed`. */
+  readonly takesPacked?: boolean;
   /** These two are for `database.sqlite3`. A write always runs to its end. */
   readonly stopsAtFirstRow?: boolean;
   readonly hasOptionalArguments?: boolean;

@@ -35,12 +35,30 @@ async function answerTo(
     new URL(request.url).pathname,
     await request.text(),
     request.signal,
+    true,
   );
+  // The answer now belongs to the program, which may never read it.
+  answer.large?.rows.disown();
   if (request.signal?.aborted) throw request.signal.reason;
   return answer;
 }
 
 /** Servers such as Hono's replace the class, and read its private state, so neither keep nor extend it. */
-function responseOf({ status, body }: HttpAnswer): Response {
-  return new Response(body, { status, headers: { "content-type": "application/json" } });
+function responseOf({ status, body, large }: HttpAnswer): Response {
+  return new Response(large === undefined ? body : streamOf(large), {
+    status,
+    headers: { "content-type": "application/json" },
+  });
+}
+
+function streamOf({ pieces, rows }: NonNullable<HttpAnswer["large"]>): ReadableStream<Uint8Array> {
+  return new ReadableStream({
+    pull(controller) {
+      const { done, value } = pieces.next();
+      if (!done) return controller.enqueue(Buffer.from(value));
+      rows.free();
+      controller.close();
+    },
+    cancel: () => rows.free(),
+  });
 }

@@ -1,4 +1,6 @@
 // Hrana over HTTP with JSON, apart from how requests arrive: its routes, and the streams that batons stand for.
+
+import { AnswerRows, inPieces } from "./answer-rows.js";
 import type { Backend } from "./backend.js";
 import { batonOf, stateIn } from "./baton.js";
 import { BadRequest, type Pipeline, readPipeline } from "./requests.js";
@@ -16,6 +18,8 @@ export interface HttpAnswer {
   readonly status: number;
   /** JSON, or nothing. */
   readonly body: string;
+  /** Takes the place of `body`, for a caller that has asked for it. That caller must free the rows. */
+  readonly large?: { readonly pieces: Generator<string>; readonly rows: AnswerRows };
   /** What `body` says, if a pipeline has run. */
   readonly pipeline?: PipelineResponse;
 }
@@ -64,7 +68,13 @@ export class HranaService {
   }
 
   /** `gone` says that the client no longer waits for the answer. */
-  async answer(method: string, path: string, body: string, gone?: AbortSignal): Promise<HttpAnswer> {
+  async answer(
+    method: string,
+    path: string,
+    body: string,
+    gone?: AbortSignal,
+    takesPieces = false,
+  ): Promise<HttpAnswer> {
     if (method === "GET" && PROBES.includes(path)) return { status: 200, body: "" };
     if (method !== "POST" || !(PIPELINES.includes(path) || path === CURSOR))
       return refusal(
@@ -77,6 +87,7 @@ export class HranaService {
         readPipeline(body, path === CURSOR),
         path === CURSOR ? cursorJson : pipelineJson,
         gone,
+        takesPieces,
       );
     } catch (error) {
       if (!(error instanceof BadRequest)) throw error;
@@ -97,8 +108,9 @@ export class HranaService {
 
   async #run(
     { baton, requests }: Pipeline,
-    write: (response: PipelineResponse) => string,
+    write: (response: PipelineResponse) => Iterable<string>,
     gone: AbortSignal | undefined,
+    takesPieces: boolean,
   ): Promise<HttpAnswer> {
     const { maxAnswerBytes, maxStreams } = this.#limits;
     if (this.#isClosed) return refusal(503, "CLOSED", "the database is closed");
@@ -113,6 +125,8 @@ export class HranaService {
         "the stream has expired, or is one of another replica: its transaction was not committed. Behind a load balancer, each replica must advertise its own URL",
       );
     stream.onBegin = () => this.#spend(baton);
+    const rows = new AnswerRows(this.#backend.memory);
+    stream.onResult = (result) => rows.add(result);
     const abandon = (): void => stream.abandon();
     if (gone?.aborted) abandon();
     gone?.addEventListener("abort", abandon);
@@ -126,8 +140,13 @@ export class HranaService {
       const next = stream.isClosed ? last : this.#keep(stream);
       const baseUrl = next !== null && this.#waiting.has(next) ? this.#url : undefined;
       const pipeline = { baton: next, baseUrl, results };
-      return { status: 200, body: write(pipeline), pipeline };
+      if (takesPieces && rows.isLarge)
+        return { status: 200, body: "", large: { pieces: inPieces(write(pipeline)), rows }, pipeline };
+      const body = [...write(pipeline)].join("");
+      rows.free();
+      return { status: 200, body, pipeline };
     } catch (error) {
+      rows.free();
       stream.close();
       throw error;
     } finally {

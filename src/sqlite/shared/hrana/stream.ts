@@ -1,5 +1,5 @@
 // A stream of Hrana: a session, and the SQL texts that its client has stored.
-import { NO_RESULT, type Outcome } from "../queries/results.js";
+import { NO_RESULT, type Outcome, type Result } from "../queries/results.js";
 import { orError, orThrow, SqlError, tooBig } from "../queries/sql-error.js";
 import type { Query, StreamSession, WholeTransaction } from "./backend.js";
 import type { BatchStep, Condition, SqlSource, Stmt, StreamRequest } from "./requests.js";
@@ -27,6 +27,8 @@ export class Stream {
   /** If the current pipeline closes the stream, this is its last request with statements. */
   #lastRequest: StreamRequest | undefined;
   isClosed = false;
+  /** Called as soon as a statement has a result, which then waits for the rest of its pipeline. */
+  onResult: (result: Result) => void = () => {};
 
   constructor(session: StreamSession) {
     this.#session = session;
@@ -137,7 +139,7 @@ export class Stream {
   }
 
   #queryOf(stmt: Stmt): Query {
-    return { ...stmt, sql: this.#textOf(stmt.sql) };
+    return { takesPacked: true, ...stmt, sql: this.#textOf(stmt.sql) };
   }
 
   #kindOf({ stmt }: BatchStep): string {
@@ -152,6 +154,7 @@ export class Stream {
   #counted(outcome: Outcome, { wantsRows }: Stmt): Outcome {
     if (outcome instanceof SqlError) return outcome;
     this.#leftBytes -= outcome.bytes;
+    this.onResult(outcome);
     return wantsRows ? outcome : { ...outcome, rows: [] };
   }
 

@@ -1,6 +1,7 @@
 // What a client gets for a statement, and how large that is in an answer.
 
 import type { StoredValue } from "../native/connection.js";
+import { type Chunk, copyOf, freeChunks, type LentValue, unpack } from "./packed-rows.js";
 import { type SqlError, tooBig } from "./sql-error.js";
 
 export interface Column {
@@ -14,6 +15,10 @@ export type Row = readonly StoredValue[];
 export interface Result {
   readonly columns: readonly Column[];
   readonly rows: readonly Row[];
+  /** The rows after `rows`. Only a query with `takesPacked` gets them so. */
+  readonly packed?: readonly Chunk[] | undefined;
+  /** What it counts for in the budget of all answers, if there is one. */
+  readonly memoryBytes?: number | undefined;
   /** About how long the rows are in an answer. */
   readonly bytes: number;
   readonly changes: number;
@@ -40,4 +45,22 @@ export function bytesOf(values: Row): number {
   for (const value of values)
     if (value !== null && (typeof value === "string" || typeof value === "object")) bytes += value.length;
   return bytes;
+}
+
+export function* lentRowsOf({ columns, rows, packed = [] }: Result): Generator<readonly LentValue[]> {
+  yield* rows;
+  yield* unpack(packed, columns.length);
+}
+
+/** The same result with all rows as values. Its chunks are freed. */
+export function unpacked(result: Result): Result {
+  if (result.packed === undefined) return result;
+  const { packed, ...rest } = result;
+  const rows = Array.from(lentRowsOf(result), (row) => row.map(copyOf));
+  freeChunks(packed);
+  return { ...rest, rows };
+}
+
+export function memoryOf(results: readonly Result[]): number {
+  return results.reduce((sum, { memoryBytes = 0 }) => sum + memoryBytes, 0);
 }
