@@ -34,6 +34,7 @@ import type { Entry } from "./pages/changes/entry.js";
 import { pagesFolder } from "./pages/files/node-disk.js";
 import { nodePageMachine } from "./pages/node-machine.js";
 import { Pages } from "./pages/pages.js";
+import { watchRoom } from "./room-alarm.js";
 import type { SessionTimeouts } from "./sessions/context.js";
 import { watch } from "./sessions/live-query.js";
 import { prismaMigrator } from "./sessions/prisma-migrator.js";
@@ -204,6 +205,10 @@ function start(
     nodeThreads(pages, isInMemory ? null : pagesFolder(resolve(options.dataDir))),
     { ...timeouts, memory: processBudget() },
   );
+  if (!isAlone)
+    watchRoom(replica, sessions.context, resolve(options.dataDir)).catch((error: unknown) =>
+      replica.report("the free space of the disk is no longer watched", error),
+    );
   const { logger, metrics } = options;
   if (metrics) addSqlMetrics(metrics, sessions.context);
   if (logger)

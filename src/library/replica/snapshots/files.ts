@@ -22,10 +22,13 @@ import {
 import { readFirst } from "./heads.js";
 import { Incoming } from "./incoming-snapshot.js";
 import { DAMAGED, NAME, NEW, PART, snapshotName } from "./names.js";
+import type { SplitFile } from "./split-file.js";
 import { SteppedFile, writeFrames } from "./writer.js";
 
 /** How many damaged files are kept, and how many intact ones of a machine whose only durable state they are. */
 const KEPT = 2;
+/** So many times its length are enough for a snapshot, the store that is made of it, and the log meanwhile. */
+const ROOMY = 4;
 
 /** A file that can be used. */
 interface Held {
@@ -41,6 +44,10 @@ export class SnapshotFiles {
   readonly #held = new Map<Slot, Held>();
   #isWriting = false;
   #isReceiving = false;
+  /** A snapshot that has arrived as a split file. It can be loaded once, and is offered to nobody. */
+  #split: { readonly info: SnapshotInfo; readonly file: SplitFile } | null = null;
+  /** The machine has had no room beside a whole file, whatever the disk says of its free space. */
+  #wasTight = false;
   /** Resolves after the last change of names. */
   #renamed: Promise<unknown> = Promise.resolve();
   /** The files that this process has set aside because they were damaged. */
@@ -164,14 +171,15 @@ export class SnapshotFiles {
    * later.
    */
   async load(info: SnapshotInfo): Promise<{ meta: Uint8Array; chunks: AsyncIterable<Uint8Array> }> {
+    const split = this.#split !== null && isSame(this.#split.info, info) ? this.#split.file : null;
     // A machine could already use what it gets before the damaged frame.
-    if (!this.isChecked(info)) await this.verify(info);
+    if (split === null && !this.isChecked(info)) await this.verify(info);
     const meta: Uint8Array[] = [];
-    for await (const frame of this.#frames(info)) {
+    for await (const frame of split === null ? this.#frames(info) : framesOf(split, info, true)) {
       if (frame.kind !== META) break;
       meta.push(payloadOf(frame));
     }
-    return { meta: concatBytes(meta), chunks: this.#chunks(info) };
+    return { meta: concatBytes(meta), chunks: split === null ? this.#chunks(info) : consume(split, info) };
   }
 
   async *#chunks(info: SnapshotInfo): AsyncGenerator<Uint8Array> {
@@ -330,20 +338,53 @@ export class SnapshotFiles {
     });
   }
 
-  /** Starts receiving a snapshot. One at a time. The caller has checked the slot and the length. */
-  async receive(info: SnapshotInfo): Promise<Incoming> {
+  /** Call this after a snapshot has arrived, whether it was installed or not. */
+  async dropSplit(): Promise<void> {
+    if (this.#split === null) return;
+    await this.#split.file.close();
+    this.#split = null;
+    this.#isReceiving = false;
+  }
+
+  /** The machine has had no room for its copy of this snapshot, so the next one is split. */
+  async makeRoom(info: SnapshotInfo): Promise<void> {
+    this.#wasTight = true;
+    await this.remove(info);
+  }
+
+  /** A whole file outlasts a restart, and can be passed on. So it is preferred if there is room to spare. */
+  async #isTight({ bytes }: SnapshotInfo): Promise<boolean> {
+    return this.#wasTight || ((await this.#disk.freeBytes?.()) ?? Number.POSITIVE_INFINITY) < ROOMY * bytes;
+  }
+
+  /**
+   * Starts receiving a snapshot. One at a time. The caller has checked the slot and the length. `isCopied`: the machine
+   * copies it into a store of its own, and then needs the file no more.
+   */
+  async receive(info: SnapshotInfo, isCopied = false): Promise<Incoming> {
     assert(!this.#isReceiving, "one snapshot is received at a time");
     this.#isReceiving = true;
     const onEnd = () => {
       this.#isReceiving = false;
     };
     const place = (from: string, first: FirstSector) => this.#place(from, first);
+    const keepSplit = (file: SplitFile): void => {
+      this.#split = { info, file };
+    };
     try {
-      return await Incoming.begin(infoOf(info), { disk: this.#disk, place, onEnd });
+      const takeSplit = isCopied && (await this.#isTight(info)) ? keepSplit : undefined;
+      return await Incoming.begin(infoOf(info), { disk: this.#disk, place, takeSplit, onEnd });
     } catch (error) {
       onEnd();
       throw error;
     }
+  }
+}
+
+async function* consume(file: SplitFile, info: SnapshotInfo): AsyncGenerator<Uint8Array> {
+  for await (const frame of framesOf(file, info, true)) {
+    await file.dropBefore(frame.position + frame.raw.length);
+    if (frame.kind !== META) yield payloadOf(frame);
   }
 }
 

@@ -15,12 +15,15 @@ import {
   wholeSector,
 } from "./format.js";
 import { PART, partName } from "./names.js";
+import { SplitFile } from "./split-file.js";
 import { SteppedFile } from "./writer.js";
 
 export interface IncomingPorts {
   readonly disk: Disk;
   /** Durably renames a complete file to the name of its snapshot. */
   place(from: string, first: FirstSector): Promise<void>;
+  /** If this is set, the file is split, and is handed over here when it is complete, in place of `place`. */
+  readonly takeSplit?: ((file: SplitFile) => void) | undefined;
   /** The file is closed. */
   onEnd(): void;
 }
@@ -57,6 +60,7 @@ export class Incoming {
     const { disk } = ports;
     // Left if there was no space to rename the last one.
     for (const left of await disk.list()) if (PART.test(left)) await disk.remove(left);
+    if (ports.takeSplit !== undefined) return new Incoming(info, ports, await SplitFile.create(disk, info));
     return new Incoming(info, ports, await disk.open(partName(info.slot), true));
   }
 
@@ -113,8 +117,13 @@ export class Incoming {
         if (error instanceof SnapshotDamaged || isNoSpace(error)) await this.#end(true);
         throw error;
       }
-      await this.#end(false);
-      await this.#ports.place(this.#file.name, first);
+      if (this.#file instanceof SplitFile) {
+        this.#isClosed = true;
+        this.#ports.takeSplit!(this.#file);
+      } else {
+        await this.#end(false);
+        await this.#ports.place(this.#file.name, first);
+      }
       return { slot, bytes, sum };
     });
   }
@@ -127,7 +136,7 @@ export class Incoming {
   async #end(removes: boolean): Promise<void> {
     this.#isClosed = true;
     await this.#stepped.close();
-    if (removes) await this.#ports.disk.remove(this.#file.name);
+    if (removes && !(this.#file instanceof SplitFile)) await this.#ports.disk.remove(this.#file.name);
     this.#ports.onEnd();
   }
 

@@ -23,6 +23,8 @@ const NEVER = Number.POSITIVE_INFINITY;
 
 export interface SnapshotReceiverPorts {
   readonly files: SnapshotFiles;
+  /** The machine copies a snapshot into a store of its own. */
+  readonly isCopied?: boolean;
   /** Whether the state after `slot` from `from` would be better than the own one. */
   isWanted(from: ReplicaId, slot: Slot): boolean;
   /** The connected replicas. */
@@ -141,7 +143,7 @@ export class SnapshotReceiver {
       const { files } = this.#ports;
       // The replica may have stopped after it received the whole snapshot and before it installed it.
       if (files.all.some((held) => isSame(held, info))) await this.#install(fetch);
-      else fetch.incoming = await files.receive(info);
+      else fetch.incoming = await files.receive(info, this.#ports.isCopied);
       await this.#goOn(fetch);
     });
   }
@@ -190,6 +192,7 @@ export class SnapshotReceiver {
     fetch.incoming = null;
     await incoming.finish();
     if (!this.#isClosed && !fetch.isVoid) await this.#install(fetch);
+    else await this.#ports.files.dropSplit();
   }
 
   /** Null: no snapshot is coming, or its source is silent. */
@@ -232,7 +235,15 @@ export class SnapshotReceiver {
   }
 
   async #install(fetch: Fetch): Promise<void> {
-    await this.#ports.install(fetch.info);
+    const { files, isCopied } = this.#ports;
+    try {
+      await this.#ports.install(fetch.info);
+    } catch (error) {
+      if (isCopied && isNoSpace(error)) await files.makeRoom(fetch.info);
+      throw error;
+    } finally {
+      await files.dropSplit();
+    }
     this.installed += 1;
     this.#fetch = null;
   }

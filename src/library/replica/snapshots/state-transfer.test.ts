@@ -217,14 +217,10 @@ test("a snapshot from before the start is kept while it is installed, even for m
   assert.equal(files.newest, null);
 });
 
-test("the file is also deleted if there was no disk space to install it", async () => {
-  const { during, transfer, broken, fetch, files, time } = await fixture();
+test("the file is deleted at once if there was no disk space to install it", async () => {
+  const { during, broken, fetch, files } = await fixture();
   during.restore = () => Promise.reject(noSpace("full"));
   await fetch();
-  assert.equal(files.newest?.slot, 20);
-  time.now = 60_000;
-  transfer.elapse(time.now);
-  await settled();
   assert.deepEqual([files.newest, broken], [null, []]);
 });
 

@@ -127,6 +127,7 @@ export class StateTransfer<C, R, Q, A> {
     });
     this.#receiver = new SnapshotReceiver({
       ...common,
+      isCopied: !held.isSnapshotted,
       isWanted: (from, slot) => space.allowsSnapshots && ports.isWanted(from, slot),
       checkRoom: () => space.checkSnapshot(),
       install: (info) => this.#install(info),

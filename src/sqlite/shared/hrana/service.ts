@@ -142,7 +142,8 @@ export class HranaService {
       const pipeline = { baton: next, baseUrl, results };
       if (takesPieces && rows.isLarge)
         return { status: 200, body: "", large: { pieces: inPieces(write(pipeline)), rows }, pipeline };
-      const body = [...write(pipeline)].join("");
+      let body = "";
+      for (const part of write(pipeline)) body += part;
       rows.free();
       return { status: 200, body, pipeline };
     } catch (error) {
