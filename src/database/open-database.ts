@@ -32,6 +32,7 @@ import { isNextWorker, standIn } from "./next-workers.js";
 import { type Opened, openOnce } from "./open-databases.js";
 import type { Entry } from "./pages/changes/entry.js";
 import { pagesFolder } from "./pages/files/node-disk.js";
+import { storeOf } from "./pages/machine.js";
 import { nodePageMachine } from "./pages/node-machine.js";
 import { Pages } from "./pages/pages.js";
 import { watchRoom } from "./room-alarm.js";
@@ -193,7 +194,9 @@ function start(
   const isAlone = isLone(options);
   const closing = new AbortController();
   const isInMemory = options.dataDir === IN_MEMORY;
-  const own = { moreAlarms: (): Set<string> => sessions.context.alarms };
+  const own = {
+    moreAlarms: (): string[] => [...sessions.context.alarms, ...(storeOf(replica)?.alarms ?? [])],
+  };
   const started = startReplica(
     isInMemory ? replicaInMemory(own, options) : replicaOnDisk(own, options, closing.signal),
   );
@@ -221,7 +224,7 @@ function start(
   const embedded = embed(replica, started);
   const status: typeof embedded.status = () => {
     const found = embedded.status();
-    return { ...found, alarms: [...found.alarms, ...sessions.context.alarms] };
+    return { ...found, alarms: [...found.alarms, ...own.moreAlarms()] };
   };
   const facade = facadeOf(
     { ...embedded, status, addMember: isAlone ? refuseMember : embedded.addMember },

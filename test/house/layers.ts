@@ -63,7 +63,7 @@ export const LAYOUT: Layout = {
     "src/objects/shards": words(
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
-    "src/database": words("sqlite3 sessions threads engine pages"),
+    "src/database": words("salvage sqlite3 sessions threads engine pages"),
     "src/database/pages": words(
       "pages.ts proposing machine.ts store.ts plain-files.ts sharing state saved changes files sizes.ts blocks.ts",
     ),

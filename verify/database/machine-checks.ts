@@ -131,7 +131,7 @@ export async function untilMended(world: PageCluster, reach: Reach): Promise<voi
 export function fileAtRest(world: PageCluster, { id, disk, machine }: PageLife): Uint8Array {
   const { pins, current } = machine.durable.state;
   assert.ok(pins.isEmpty, `leavesNothing: replica ${id} still has a pin`);
-  const names = disk.names.filter((name) => name !== "damaged.db");
+  const names = disk.names.filter((name) => !name.startsWith("damaged"));
   const kinds = names.map((name) => name.split(".").at(-1));
   assert.deepEqual(
     kinds,

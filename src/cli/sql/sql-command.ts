@@ -31,6 +31,7 @@ export function sqlCommand(): Command {
     .addHelpText("after", SHELL_HELP)
     .addCommand(serveCommand())
     .addCommand(restoreCommand())
+    .addCommand(salvageCommand())
     .allowExcessArguments();
   return command.action(async (database: string, sql: string | undefined) => {
     if (command.args.length > 2)
@@ -66,4 +67,15 @@ function restoreCommand(): Command {
     const { restore } = await import("./restore.js");
     await restore(command, backup, givenSettings(command).get("data-dir")?.text || STANDARD_DATA_DIR);
   });
+}
+
+function salvageCommand(): Command {
+  return new Command("salvage")
+    .description("Saves what is readable of a damaged database that no replica can rebuild")
+    .argument("<data-dir>", "the data directory of a stopped replica, which is only read")
+    .argument("<file>", "a name for the new SQLite file")
+    .action(async (dataDir: string, file: string) => {
+      const { runSalvage } = await import("./salvage.js");
+      await runSalvage(dataDir, file);
+    });
 }

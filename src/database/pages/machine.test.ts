@@ -102,6 +102,18 @@ test("a start that finds no head keeps the file, which may be the only copy", as
   assert.equal(memory.bytesOf(`${FOLDER}damaged.db`).length, 3 * BLOCK_BYTES);
 });
 
+test("a file that was set aside outlasts damage to the empty state after it", async () => {
+  const { memory } = await savedWith(3);
+  memory.bytesOf(`${FOLDER}state-1.sums`)[5]! ^= 1;
+  const disk = new MemoryPageDisk(memory);
+  await openPageMachine(disk, SIZES, () => {});
+  for (const kind of ["head", "intent"])
+    await (await disk.open(`state-2.${kind}`)).write(0, Uint8Array.of(1));
+  await openPageMachine(disk, SIZES, () => {});
+  assert.equal(memory.bytesOf(`${FOLDER}damaged.db`).length, 3 * BLOCK_BYTES);
+  assert.ok(disk.names.includes("state-1.head"));
+});
+
 test("a scratch file finds damage in what it has spilled", () => {
   const memory = new MemoryDisk();
   const file = new ScratchFile(new MemoryPageDisk(memory), SIZES);

@@ -1,9 +1,12 @@
 // The page machine as it is shipped: in a data directory, with the usual sizes.
 
+import { join } from "node:path";
+import { shellWord } from "../../base/shell-words.js";
 import { refuseLoggedSql } from "../../sqlite/shared/files/other-form.js";
-import { openNodeDisk } from "./files/node-disk.js";
+import { openNodeDisk, pagesFolder } from "./files/node-disk.js";
 import { PageMachine } from "./machine.js";
 import type { Inspector } from "./plain-files.js";
+import { DAMAGED_NAME } from "./saved/recovery.js";
 import { PAGE_SIZES } from "./sizes.js";
 
 export function nodePageMachine(inspector: Inspector): PageMachine {
@@ -14,6 +17,8 @@ export function nodePageMachine(inspector: Inspector): PageMachine {
     },
     sizes: PAGE_SIZES,
     inspector,
+    salvageAdvice: ({ dataDir }) =>
+      `the damaged database is kept as ${join(pagesFolder(dataDir), DAMAGED_NAME)}. If a restart cannot rebuild it, save its rows with: npx synod sql salvage ${shellWord(dataDir)} saved.db`,
   });
 }
 

@@ -16,7 +16,7 @@ import { Damaged, type PageDisk } from "./files/disk.js";
 import { checkContent, type Inspector, importFile } from "./plain-files.js";
 import { Generation } from "./saved/generation.js";
 import type { Journal } from "./saved/journal.js";
-import { recover, setAside } from "./saved/recovery.js";
+import { DAMAGED_NAME, recover, remainsBefore, setAside } from "./saved/recovery.js";
 import { SavedFile } from "./saved/saved-file.js";
 import type { SharedFile } from "./sharing/link.js";
 import type { PageSizes } from "./sizes.js";
@@ -28,6 +28,8 @@ export interface StoreOptions {
   readonly openDisk: (place: StatePlace) => Promise<PageDisk>;
   readonly sizes: PageSizes;
   readonly inspector: Inspector;
+  /** Says how to save the rows of a state that is set aside. */
+  readonly salvageAdvice?: (place: StatePlace) => string;
 }
 
 export class PageStore implements DurableState {
@@ -41,6 +43,11 @@ export class PageStore implements DurableState {
   /** The files of replaced states, which a restart needs until the present state has been saved. */
   readonly #superseded: Generation[] = [];
   #damaged: PageState | null = null;
+  /** The files of a damaged state, which a salvage needs until the present state has been saved. */
+  #remains: string[] = [];
+  #salvageAdvice: string | undefined;
+  /** That advice, for as long as the damaged state may be the last copy. */
+  alarms: readonly string[] = [];
 
   constructor(options: StoreOptions) {
     this.#options = options;
@@ -52,6 +59,11 @@ export class PageStore implements DurableState {
   async openIn(place: StatePlace): Promise<void> {
     const disk = await this.#options.openDisk(place);
     this.#states = [new PageState(await recover(disk, this.sizes, place.tell), 1, this.sizes)];
+    this.#remains = await remainsBefore(this.state.saved.generation);
+    this.#salvageAdvice = this.#options.salvageAdvice?.(place);
+    const isLost = this.held().slot === 0 && (await disk.list()).includes(DAMAGED_NAME);
+    if (isLost && this.#salvageAdvice !== undefined) this.alarms = [this.#salvageAdvice];
+    for (const alarm of this.alarms) place.tell(alarm);
   }
 
   get state(): PageState {
@@ -116,7 +128,8 @@ export class PageStore implements DurableState {
     )
       return error;
     this.#damaged = state;
-    return new StateCorrupt(error.message, { cause: error });
+    const advice = this.#salvageAdvice === undefined ? "" : `; ${this.#salvageAdvice}`;
+    return new StateCorrupt(error.message + advice, { cause: error });
   }
 
   held(): { readonly slot: number; readonly meta: Uint8Array } {
@@ -139,6 +152,10 @@ export class PageStore implements DurableState {
       await state.save(slot, meta);
     } catch (error) {
       throw this.#judged(error, state);
+    }
+    if (slot > 0) {
+      this.alarms = [];
+      for (const name of this.#remains.splice(0)) await this.disk.remove(name);
     }
     for (const generation of this.#superseded.splice(0)) await generation.remove();
     for (const old of this.#states.filter((each) => each !== state && each.pins.isEmpty)) {

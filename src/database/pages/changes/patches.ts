@@ -76,15 +76,26 @@ export function applyPatches(
   return blocks;
 }
 
-/** The new bytes in `patches`, each with their offset in their block. */
-export function* rangesIn(
+/** New bytes, with their offset in their block. */
+interface Range {
+  readonly offset: number;
+  readonly bytes: Uint8Array;
+}
+
+/** Without any check. */
+export function* patchesIn(
   patches: Uint8Array,
-): Generator<{ readonly offset: number; readonly bytes: Uint8Array }> {
+): Generator<Omit<Block, "bytes"> & { readonly ranges: Range[] }> {
   for (const reader = new ByteReader(patches); !reader.atEnd && !reader.failed; ) {
-    // The number and the checksum of the block.
-    reader.varint();
-    reader.u32();
+    const number = reader.varint();
+    const sum = reader.u32();
+    const ranges: Range[] = [];
     for (let bytes = reader.bytes(); bytes.length > 0; bytes = reader.bytes())
-      yield { offset: reader.varint(), bytes };
+      ranges.push({ offset: reader.varint(), bytes });
+    yield { number, sum, ranges };
   }
+}
+
+export function* rangesIn(patches: Uint8Array): Generator<Range> {
+  for (const { ranges } of patchesIn(patches)) yield* ranges;
 }

@@ -4,7 +4,7 @@ import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
 import { MachineMismatch } from "../../../library/for-products/errors.js";
 import { BLOCK_BYTES, blockCount } from "../blocks.js";
-import { Damaged, readExactly, type StoredFile } from "../files/disk.js";
+import { Damaged, type ReadableFile, readExactly, type StoredFile } from "../files/disk.js";
 import { decodeSummary, encodeSummary, FIRST_SUMMARY, type Summary, type Tally } from "./summary.js";
 
 const FORMAT = 1;
@@ -53,7 +53,9 @@ export function encodeHead(head: Head): Uint8Array {
 }
 
 /** A file is `blank` if it has only zeros, and `broken` if it is torn or damaged. */
-export async function readHead(file: StoredFile): Promise<Head | "blank" | "broken"> {
+export async function readHead(
+  file: ReadableFile & Pick<StoredFile, "size">,
+): Promise<Head | "blank" | "broken"> {
   const bytes = new Uint8Array(await file.size());
   try {
     readExactly(file, 0, bytes);

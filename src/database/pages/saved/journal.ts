@@ -5,7 +5,7 @@ import { assert } from "../../../base/assert.js";
 import { ByteReader, setU32 } from "../../../base/bytes.js";
 import { BLOCK_BYTES } from "../blocks.js";
 import type { Block } from "../changes/patches.js";
-import { Damaged, readChecked, readExactly, type StoredFile } from "../files/disk.js";
+import { Damaged, type ReadableFile, readChecked, readExactly, type StoredFile } from "../files/disk.js";
 import { type Tally, termOf } from "./summary.js";
 
 const COUNT_BYTES = 4;
@@ -30,7 +30,7 @@ export class Journal implements BlockHolder, Tally {
   /** The memory of blocks that have been written. The garbage collector would free it far too late. */
   readonly #spare: Uint8Array[] = [];
   #group = new Uint8Array(0);
-  #file: StoredFile | null = null;
+  #file: ReadableFile | null = null;
   #end = 0;
   total = 0;
 
@@ -39,7 +39,7 @@ export class Journal implements BlockHolder, Tally {
   }
 
   /** Reads the index of the first `expected.blocks` blocks. Anything after them is from a save that did not count. */
-  static load(number: number, file: StoredFile, expected: Tally): Journal {
+  static load(number: number, file: ReadableFile, expected: Tally): Journal {
     const journal = new Journal(number);
     journal.#file = file;
     while (journal.blocks < expected.blocks) {

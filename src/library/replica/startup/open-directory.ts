@@ -164,7 +164,7 @@ export async function open<C, R, Q, A>(
   const members = stored.identity?.cluster?.members ?? cluster.members;
   const isAlone = members.length === 1 && members[0]!.id === id;
   // If possible, a hopeless start is refused before it is counted on disk.
-  if (isAlone && machine.durable !== undefined) await assertReachesBack(disk, machine.durable.held());
+  if (isAlone && machine.durable !== undefined) await assertReachesBack(disk, machine.durable.held(), faults);
   const directory = await openDirectory(disk, stored, options);
   const { clusterId, diskId, incarnation, restored, runs: ownRuns = [] } = directory.identity;
   const raiseVersion = (to: number) => space.allocate("the identity", () => directory.raise(to));
@@ -182,7 +182,7 @@ export async function open<C, R, Q, A>(
     version: () => directory.version,
   });
   const held = heldMachine.durable.held();
-  if (isAlone && machine.durable === undefined) await assertReachesBack(disk, held);
+  if (isAlone && machine.durable === undefined) await assertReachesBack(disk, held, faults);
   const backupTime = held.slot === restored?.slot ? (machine.control?.time?.now() ?? 0) : 0;
   const { wal, recovered } = await Wal.open(
     disk,
@@ -267,15 +267,20 @@ export async function open<C, R, Q, A>(
   };
 }
 
-/** For a cluster of one: slots that are neither in the state nor in the log are lost. */
-async function assertReachesBack(disk: Disk, { slot: heldUpTo, meta }: HeldState): Promise<void> {
+/** For a cluster of one: slots that are neither in the state nor in the log are lost. `faults` say where it went. */
+async function assertReachesBack(
+  disk: Disk,
+  { slot: heldUpTo, meta }: HeldState,
+  faults: readonly string[],
+): Promise<void> {
   // Others may have joined since.
   if (heldUpTo > 0 && decodeMeta(meta)?.periods !== undefined) return;
   const compactedUpTo = await compactedUpToOf(disk);
   if (compactedUpTo <= heldUpTo) return;
   throw new DataDirectoryError(
     `slots ${heldUpTo + 1}-${compactedUpTo} are missing from both the state and the log, and there are no peers to ` +
-      "copy them from: restore the whole data directory from a backup",
+      "copy them from: restore the whole data directory from a backup" +
+      faults.map((fault) => `\n${fault}`).join(""),
   );
 }
 

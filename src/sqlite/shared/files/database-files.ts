@@ -1,5 +1,7 @@
 // The life of a database on disk: it is opened, committed, copied, replaced, and given up if it is damaged.
 // Rule: after a commit the database's file alone has the state, so a snapshot is that file.
+
+import { existsSync, statSync } from "node:fs";
 import { type FileHandle, open, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
 import { isNoSpace, noSpace } from "../../../base/no-space.js";
@@ -48,6 +50,9 @@ export class DatabaseFiles {
     connect: (path: string) => Database,
   ): Promise<[DatabaseFiles, Database]> {
     const folder = await DatabaseFolder.open(dataDir, name, mustSync);
+    const isEmpty = statSync(folder.current, { throwIfNoEntry: false })?.size === 0;
+    if (isEmpty && existsSync(folder.damaged))
+      tell(`the database was damaged, and has been set aside as ${folder.damaged}`);
     let database: Database;
     try {
       database = connect(folder.current);

@@ -149,7 +149,8 @@ test("a damaged file is set aside, whether that shows at the start or later", as
       assert.throws(() => count(machine), { code: "STATE_CORRUPT", message: /rebuilds it/ });
       await machine.durable.condemn!("");
       await machine.durable.close();
-      machine = await opened(anySql(), folder);
+      machine = await opened(anySql(), folder, faults);
+      assert.match(faults.join(), /set aside as .*damaged\.db/);
     }
     assert.deepEqual([machine.durable.held().slot, count(machine)], [0, 0]);
     assert.ok(damaged.equals(readFileSync(join(folder, "sqlite/damaged.db"))));

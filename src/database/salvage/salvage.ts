@@ -1,0 +1,62 @@
+// Saves what is readable of a database that its replica has set aside as damaged, as an ordinary SQLite file.
+import { existsSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { lockForReading } from "../../library/for-products/storage.js";
+import { writeNewFile } from "../../sqlite/shared/files/new-file.js";
+import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import { BLOCK_BYTES } from "../pages/blocks.js";
+import { nodeScratchDisk, pagesFolder } from "../pages/files/node-disk.js";
+import { openPlainFile } from "../pages/files/plain-file.js";
+import { type ByteFile, ScratchFile } from "../pages/files/scratch-file.js";
+import { DAMAGED_NAME } from "../pages/saved/recovery.js";
+import { PAGE_SIZES } from "../pages/sizes.js";
+import { copyLastState } from "./last-state.js";
+import { MendedFile } from "./mended-file.js";
+import { copyReadable } from "./readable-rows.js";
+
+/** Writes the new file `path`. Resolves with what may be lost, as sentences. Rejects with `DataDirectoryError`. */
+export async function salvage(dataDir: string, path: string): Promise<string[]> {
+  const damaged = join(pagesFolder(dataDir), DAMAGED_NAME);
+  if (!existsSync(damaged))
+    throw new DataDirectoryError(
+      `there is no ${damaged}: give the data directory of a replica that has reported a damaged database`,
+    );
+  const lock = await lockForReading(dataDir);
+  let losses: string[] = [];
+  try {
+    await writeNewFile(path, async () => {
+      const file = openPlainFile(path);
+      losses = await salvageInto(file, dataDir, dirname(path)).finally(() => file.close());
+    });
+    return losses;
+  } catch (cause) {
+    if (!(cause instanceof SqlError) || ["SQLITE_FULL", "SQLITE_IOERR"].includes(cause.code)) throw cause;
+    throw new DataDirectoryError(
+      `the schema in ${damaged} cannot be read (${cause.message}): use the directory of another replica or a backup, or try .recover of the sqlite3 shell on a copy of that file`,
+    );
+  } finally {
+    await lock.release();
+  }
+}
+
+async function salvageInto(file: ByteFile, dataDir: string, scratchFolder: string): Promise<string[]> {
+  const copy = new MendedFile(file);
+  const gap = await copyLastState(dataDir, copy);
+  const losses = gap === null ? [] : [`the last commits may be missing: ${gap}`];
+  const damaged = copy.mend();
+  if (damaged.size === 0 && copy.isChecked && gap === null) return losses;
+  if (!copy.isChecked) losses.push("checksums are missing, so some values may be wrong");
+  const disk = nodeScratchDisk(scratchFolder);
+  const rebuilt = new ScratchFile(disk, PAGE_SIZES);
+  try {
+    losses.push(...copyReadable(file, damaged, rebuilt, disk));
+    const buffer = new Uint8Array(PAGE_SIZES.stepBlocks * BLOCK_BYTES);
+    for (let at = 0; at < rebuilt.size; at += buffer.length)
+      file.write(at, buffer.subarray(0, rebuilt.read(at, buffer)));
+    file.truncate(rebuilt.size);
+    return losses;
+  } finally {
+    rebuilt.close();
+  }
+}
