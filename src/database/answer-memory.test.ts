@@ -1,8 +1,13 @@
 // The budget that all answers share. test/system/cli/sql-memory.test.ts measures a real process.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { freePort } from "../../test/support/free-port.js";
+import { mockTimers } from "../../test/support/mock-timers.js";
+import { until } from "../../test/support/until.js";
 import { numbers, onCluster } from "./cluster-for-tests.js";
 import { MemoryBudget } from "./engine/memory-budget.js";
+import { openDatabase } from "./index.js";
+import { processBudget } from "./threads/node-threads.js";
 import { plainQuery } from "./threads/runner.js";
 
 const TOTAL = 8 << 20;
@@ -60,4 +65,37 @@ test("what SQLite takes for a read counts too, a write may take more, and refusa
     },
     { memory },
   );
+});
+
+test("a client that stalls loses its answer only while memory is scarce", async (t) => {
+  const database = openDatabase({ dataDir: ":memory:" });
+  t.after(() => database.close());
+  await database.ready();
+  const authToken = "a".repeat(16);
+  const { url } = await database.listen({ address: `127.0.0.1:${await freePort()}`, authToken });
+  const body = JSON.stringify({
+    batch: { steps: [{ stmt: { sql: `SELECT zeroblob(3e5) FROM ${numbers(100)}` } }] },
+  });
+  const ask = (): Promise<Response> =>
+    fetch(`${url}/v3/cursor`, { method: "POST", headers: { authorization: `Bearer ${authToken}` }, body });
+  const memory = processBudget();
+  mockTimers(t, "setInterval");
+  const ticking = (isDone: () => boolean) =>
+    until(() => {
+      t.mock.timers.tick(10_000);
+      return isDone();
+    });
+
+  const scarcity = t.mock.getter(memory, "isScarce", (): boolean => false).mock;
+  const patient = await ask();
+  const looks = scarcity.callCount();
+  await ticking(() => scarcity.callCount() > looks);
+  const lines = (await patient.text()).trim().split("\n");
+  assert.equal(lines.filter((line) => JSON.parse(line).row?.[0].base64.length === 4e5).length, 100);
+
+  const dropped = await ask();
+  const { usedBytes } = memory;
+  scarcity.mockImplementation(() => true);
+  await ticking(() => memory.usedBytes <= usedBytes - 3e7);
+  await assert.rejects(dropped.text());
 });
