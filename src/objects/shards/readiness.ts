@@ -7,6 +7,7 @@ import type { Types } from "../machine/object-type.js";
 import { LACKS_MIGRATION } from "../node/deploys/program-readiness.js";
 import type { Control } from "../node/object-node.js";
 import { shardsAheadOf } from "./mesh/early-migrations.js";
+import type { NodeId } from "./mesh/reports.js";
 import { hasMajority, ownFacts, type ShardView, servingAmong, type View, votersOf } from "./mesh/view.js";
 import { hasArrived } from "./placement/arrival.js";
 import type { Router } from "./routing/router.js";
@@ -99,6 +100,9 @@ export class Readiness {
       return LACKS_MIGRATION;
     // Not every shard is needed, because the others serve without it.
     if (!hasStarted(view) || ways.every(({ problem }) => problem !== null)) return NOT_SERVING;
+    const lagging = view.shards.find((shard) => lagsAlone(shard, view.self));
+    if (lagging !== undefined)
+      return `its copy of shard ${lagging.shard} is far behind the others: check its disk and its network`;
     if (this.#hasDoneItsPart) return null;
     const { self, plan, shards } = view;
     // A plan of release 0.4.0 has no list, and the leader begins one with all nodes that it finds.
@@ -112,6 +116,14 @@ export class Readiness {
     if (lacking === undefined) return null;
     return `its copy of shard ${lacking.shard} does not serve yet; if that lasts, see the alarms in its status`;
   }
+}
+
+/** If no copy keeps up, the shard is at fault, and must not take all its nodes away from the other shards. */
+function lagsAlone({ copies }: ShardView, self: NodeId): boolean {
+  return (
+    copies.some(({ node, isFarBehind }) => node === self && isFarBehind) &&
+    copies.some(({ isServing, isFarBehind }) => isServing && !isFarBehind)
+  );
 }
 
 function hasFittingCopy({ copies }: ShardView): boolean {

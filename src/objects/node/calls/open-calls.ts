@@ -218,8 +218,11 @@ export class OpenCalls<Details, Attempt> {
   /** Gives the call up. Only this decides whether its caller may rely on its having had no effect (H6). */
   fail(call: OpenCall<Details, Attempt>, { error, doubt }: Failure): void {
     const mayHaveRun = call.kind === "write" && (call.isInDoubt || call.attempt !== null);
+    // Only a command has a ticket. The other writes can simply be repeated.
+    const advice =
+      call.ticket === null ? "" : "; it may still run, so a retry is safe only with the option once";
     this.close(call);
-    call.reject(mayHaveRun ? new OutcomeUnknown(doubt) : error);
+    call.reject(mayHaveRun ? new OutcomeUnknown(doubt + advice) : error);
   }
 
   /** Gives up an unsent call, because every further attempt would meet `error`. */

@@ -158,7 +158,14 @@ export class Copy {
     const { replica, objects } = this.group;
     let seen: readonly unknown[] = [];
     replica.waiters.observe(() => {
-      const now = [replica.roster, replica.voters, replica.leader, replica.isReadable, objects.catalog];
+      const now = [
+        replica.roster,
+        replica.voters,
+        replica.leader,
+        replica.isReadable,
+        replica.unreadyReason,
+        objects.catalog,
+      ];
       if (now.every((value, i) => value === seen[i])) return;
       seen = now;
       replica.clock.soon(() => this.publish());
@@ -202,6 +209,7 @@ export class Copy {
             nextId: replica.roster?.nextId ?? 0,
             generation: objects.catalog.generation,
             ...earlyMigrationsIn(objects.catalog.entries),
+            ...(replica.unreadyReason !== null && { isFarBehind: true }),
             ...(objects.fit === "behind" && { lacksMigration: true }),
           };
     const text = JSON.stringify(report);

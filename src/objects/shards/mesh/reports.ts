@@ -43,6 +43,8 @@ export interface CopyReport {
   readonly alarms: readonly string[];
   /** It is short of disk space, and so may not keep up with its log. */
   readonly isFull?: boolean;
+  /** It is so far behind its leader that reads of it would time out. */
+  readonly isFarBehind?: true;
   /** The types that have early migrations in its shard, with all their migrations (O10). */
   readonly early?: readonly { readonly type: string; readonly migrations: readonly number[] }[];
   /** Its program lacks some of them, so it cannot lead. Synod 0.6.0 does not say. */

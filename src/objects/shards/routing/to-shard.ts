@@ -105,8 +105,8 @@ export class ToShard implements Way<Details, Attempt> {
     this.#serving = bestFirst(this.#copies, view.self);
     const ranking = this.#serving
       .map(
-        ({ node, leader, identity, isFull }) =>
-          `${node} ${connectedNode(view, node).connection} ${leader} ${identity?.run} ${isFull === true}`,
+        (copy) =>
+          `${copy.node} ${connectedNode(view, copy.node).connection} ${copy.leader} ${copy.identity?.run} ${keepsUp(copy)}`,
       )
       .join();
     if (ranking === this.#ranking) return;
@@ -192,15 +192,15 @@ export class ToShard implements Way<Details, Attempt> {
     if (own === undefined || this.#avoided.has(self)) return false;
     if (options.mayBeStale === true) return true;
     const isRead = request.kind === "query" || request.kind === "watch";
-    return isRead && own.isFull !== true && own.leader !== 0 && own.ballot === this.#serving[0]?.ballot;
+    return isRead && keepsUp(own) && own.leader !== 0 && own.ballot === this.#serving[0]?.ballot;
   }
 
-  /** A stream comes to this node's copy as soon as that can take it, and leaves it for the leader if it is full. */
+  /** A stream comes to this node's copy as soon as that can take it, and leaves it for the leader if it lags. */
   #mayStay(call: ShardCall, { node }: Attempt): boolean {
     const { self } = this.#view;
     if (call.details.options.stream === undefined) return true;
     if (node !== self) return !this.#isForOwnCopy(call);
-    return this.#serving.every((copy, rank) => copy.node !== self || copy.isFull !== true || rank === 0);
+    return this.#serving.every((copy, rank) => copy.node !== self || keepsUp(copy) || rank === 0);
   }
 
   /** Without a leader, a call stays here, where it can still fail without any doubt. */
@@ -313,6 +313,10 @@ export class ToShard implements Way<Details, Attempt> {
   close(error: Error): void {
     this.#calls.failAll({ error, doubt: `${error.message}, and the outcome is not known` });
   }
+}
+
+function keepsUp({ isFull, isFarBehind }: CopyReport): boolean {
+  return isFull !== true && isFarBehind !== true;
 }
 
 /** Call this for a shard of which no copy that serves knows a leader. */

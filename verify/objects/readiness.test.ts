@@ -1,0 +1,116 @@
+// Ready means that calls work, on simulated nodes with and without shards.
+import assert from "node:assert/strict";
+import { rm } from "node:fs/promises";
+import { type TestContext, test } from "node:test";
+import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
+import { decodeMessage } from "../../src/library/wire/message-codec.js";
+import { Hub } from "../../src/objects/shards/hub.js";
+import { Callers } from "./callers.js";
+import { Cluster } from "./cluster.js";
+import type { NodeMachine } from "./node-machine.js";
+import { KEYS, Release } from "./program.js";
+import { runIn } from "./run.js";
+import { ShardCluster } from "./shards/shard-cluster.js";
+
+const ROOM = { type: "room", key: KEYS[0]! } as const;
+
+async function play(t: TestContext, cluster: Cluster, scenario: () => Promise<void>): Promise<void> {
+  const { site } = cluster;
+  if (cluster instanceof ShardCluster) t.after(() => rm(cluster.workDir, { recursive: true }));
+  for (let i = 0; i < site.settings.size; i += 1) cluster.add(Release.first);
+  const { failure } = await runIn(cluster, () => {
+    const played = scenario();
+    cluster.supervise().catch(site.log.fail);
+    return played;
+  });
+  assert.ifError(failure);
+}
+
+function probe({ running }: NodeMachine): Promise<void> {
+  const patience = new AbortController();
+  running!.process.life.after(1000, () => patience.abort());
+  return running!.node.ready({ signal: patience.signal });
+}
+
+/** A follower of the room's group, and the way to have it lose all messages of one kind. */
+function followerIn(t: TestContext, cluster: Cluster): { machine: NodeMachine; lose(kind: string): void } {
+  if (!(cluster instanceof ShardCluster)) {
+    const machine = cluster.machines.find(({ isLeader }) => !isLeader)!;
+    const wires = [1, 2, 3].map((from) =>
+      cluster.site.network.wire(from, machine.process!.identity!.replica),
+    );
+    const lose = (kind: string): void => {
+      for (const wire of wires) wire.dropKind = kind;
+    };
+    return { machine, lose };
+  }
+  const shard = cluster.shardOf(ROOM);
+  const machine = cluster.holdersOf(shard).find(({ id }) => id !== cluster.placement!.shards[shard]!.leader)!;
+  let lost = "";
+  const { send } = Hub.prototype;
+  t.mock.method(Hub.prototype, "send", function (this: Hub, ...[to, message]: Parameters<Hub["send"]>) {
+    const isForCopy = to === machine.id && message.kind === "frame" && message.shard === shard;
+    if (!isForCopy || decodeMessage(message.bytes)?.kind !== lost) send.call(this, to, message);
+  });
+  const lose = (kind: string): void => {
+    lost = kind;
+  };
+  return { machine, lose };
+}
+
+const CLUSTERS = {
+  "one shard": () => new Cluster(1, () => ({ size: 3, witness: undefined, hasPriorities: false })),
+  "several shards": () => new ShardCluster(2),
+};
+
+for (const [name, make] of Object.entries(CLUSTERS)) {
+  test(`a node with ${name} stays ready through a short lag, but not while it is far behind`, (t) => {
+    const cluster = make();
+    const { log } = cluster.site;
+    return play(t, cluster, async () => {
+      await cluster.whole();
+      await log.sleep(5000);
+      const { machine, lose } = followerIn(t, cluster);
+      await machine.running!.node.ready();
+      const other = cluster.serving.find((running) => running.machine !== machine)!;
+      lose("accept");
+      await new Callers(cluster).call(other, ROOM.type, ROOM.key);
+      lose("learned");
+      await log.sleep(1000);
+      await probe(machine);
+      await log.sleep(6000);
+      await assert.rejects(probe(machine), /far behind/);
+      await probe(other.machine);
+      lose("");
+      await machine.running!.node.ready();
+    });
+  });
+
+  test(`a node with ${name} tells its probe that it waits for an upgrade`, (t) => {
+    const cluster = make();
+    // Discovery refuses so old a version, even if this program only claims it.
+    Object.assign(cluster.site.settings, { discovers: false });
+    const { log } = cluster.site;
+    return play(t, cluster, async () => {
+      for (const machine of cluster.machines) machine.version = PREVIOUS_VERSION - 1;
+      await cluster.whole();
+      await log.sleep(3000);
+      const [away, ...others] = cluster.machines;
+      away!.downUntil = Number.POSITIVE_INFINITY;
+      for (const machine of cluster.machines) {
+        machine.version = PROTOCOL_VERSION;
+        machine.stop(false);
+      }
+      await log.sleep(1500);
+      for (const { running } of others) {
+        await running!.node.ready();
+        assert.equal(running!.node.status().waitsForUpgrade, true);
+      }
+      away!.downUntil = 0;
+      await cluster.until(
+        () => others.every(({ running }) => running!.node.status().waitsForUpgrade === undefined),
+        () => "the upgrade does not end",
+      );
+    });
+  });
+}
