@@ -30,7 +30,7 @@ export class LedgerMachine extends Machine {
     return this.name === this.#site.settings.witness;
   }
 
-  setClockError(ms: number): void {
+  override setClockError(ms: number): void {
     this.tell(`* has a clock that is off by ${ms} ms`);
     this.#clockErrorMs = ms;
     if (this.process !== null) this.process.life.wallAhead = ms;

@@ -67,6 +67,11 @@ export class Cluster implements Surroundings {
     return this.withState.length >= 3;
   }
 
+  /** How many nodes every group can do without. */
+  get spareNodes(): number {
+    return Math.floor((this.machines.length - 1) / 2);
+  }
+
   shardOf(_address: Address): number {
     return 0;
   }

@@ -92,7 +92,8 @@ export class NodeMachine extends Machine {
   #latestTime = 0;
   #starts = 0;
   #thread: Thread | null = null;
-  #withWrongYear: Process | null = null;
+  /** By how much the clock of a process is wrong, apart from small moves. */
+  readonly #clockErrors = new WeakMap<Process, number>();
 
   constructor(world: Surroundings, name: string, release: number) {
     super(world.site, name, world.site.freeAddress(), world.site.settings.versions[1]);
@@ -112,11 +113,14 @@ export class NodeMachine extends Machine {
     return this.process?.life.isAlive === false;
   }
 
-  /** Returns the latest time that its clock has ever shown, apart from a year that it was ahead. */
+  /** Returns the latest time that its clock has ever shown, apart from its error. */
   readClock(): number {
     const { process } = this;
-    const errorMs = process === this.#withWrongYear ? YEAR_MS : 0;
-    if (process !== null) this.#latestTime = Math.max(this.#latestTime, process.life.wallNow() - errorMs);
+    if (process !== null)
+      this.#latestTime = Math.max(
+        this.#latestTime,
+        process.life.wallNow() - (this.#clockErrors.get(process) ?? 0),
+      );
     return this.#latestTime;
   }
 
@@ -125,12 +129,16 @@ export class NodeMachine extends Machine {
     const { process } = this;
     if (process === null) return;
     this.tell("* has a clock that is a year ahead");
-    this.#withWrongYear = process;
-    this.wasFarOff = true;
-    process.life.wallAhead += YEAR_MS;
+    this.setClockError(YEAR_MS);
     await meanwhile();
-    process.life.wallAhead -= YEAR_MS;
-    this.#withWrongYear = null;
+    if (this.process === process) this.setClockError(0);
+  }
+
+  override setClockError(ms: number): void {
+    const process = this.process!;
+    this.wasFarOff = true;
+    process.life.wallAhead += ms - (this.#clockErrors.get(process) ?? 0);
+    this.#clockErrors.set(process, ms);
   }
 
   moveClock(ms: number): void {

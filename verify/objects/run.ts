@@ -13,6 +13,7 @@ import { cancelSome, checkPendingWork, retrySetAside } from "./pending-work.js";
 import { KEYS, typesIn } from "./program.js";
 import { Readers } from "./readers.js";
 import { drawFirstRelease, drawReleases, finishReleases, rollOut } from "./releases.js";
+import { minorityStaysSick } from "./sick-nodes.js";
 import type { Situation } from "./situations.js";
 import { endlessCallCostsOneNode, injectSlowCommand, slowCallIsAnswered } from "./slow-commands.js";
 
@@ -87,10 +88,16 @@ async function play(cluster: Cluster): Promise<void> {
   await finishReleases(cluster, releases, { callers, causes });
   await checkAtRest(cluster, readers);
   if (dice.chance(0.5)) await developCarelessly(cluster);
-  const trial = dice.weighted({ none: 8, slow: 1, endless: size >= 3 ? 1 : 0 });
+  const trial = dice.weighted({
+    none: size >= 3 ? 2 : 8,
+    sick: size >= 3 ? 6 : 0,
+    slow: 1,
+    endless: size >= 3 ? 1 : 0,
+  });
   if (trial === "none") return;
   log.tell("-", `trial: ${trial}`);
-  await (trial === "slow" ? slowCallIsAnswered : endlessCallCostsOneNode)(cluster, callers);
+  const trials = { sick: minorityStaysSick, slow: slowCallIsAnswered, endless: endlessCallCostsOneNode };
+  await trials[trial](cluster, callers);
 }
 
 export async function checkAtRest(cluster: Cluster, readers: Readers): Promise<void> {

@@ -1,6 +1,7 @@
 // What a campaign must come across, or it has shown too little.
 
 import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
+import { LASTING_FAULTS } from "../server/situations.js";
 
 const COMMON = [
   "an alarm runs",
@@ -59,6 +60,7 @@ const COMMON = [
 
 export const SITUATIONS = [
   ...ARCHIVE_SITUATIONS,
+  ...LASTING_FAULTS,
   ...COMMON,
   "an error keeps its class",
   "a node installs a snapshot",

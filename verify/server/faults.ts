@@ -54,7 +54,14 @@ export class Faults {
   /** Whether the site is whole, and the operator has nothing left to do. */
   get isWhole(): boolean {
     const isOneStopping = this.#site.machines.some(({ process }) => process?.isStopping);
-    return !isOneStopping && this.#operator.leaving === null && this.#site.isWhole;
+    return !isOneStopping && this.#operator.leaving === null && this.#site.isWhole && !this.#mayRemoveOne;
+  }
+
+  /** The next leader would remove a member to which it has had no connection for long. */
+  get #mayRemoveOne(): boolean {
+    const { machines, settings } = this.#site;
+    if (settings.replaceAfterMs === undefined) return false;
+    return machines.some(({ member }) => member!.replica.status().connected.length < machines.length - 1);
   }
 
   /** To be called often. Once the cluster is whole, it can lose disks again. */

@@ -34,8 +34,7 @@ export async function restartBesideFullDisk(ground: Ground): Promise<void> {
   const isFull = (): boolean => full.member!.replica.status().isOutOfSpace;
 
   full.tell("* has a full disk");
-  full.disk.memory.quota = 0;
-  full.medium.isFull = true;
+  full.setFull(true);
   for (let puts = 0; !isFull() && puts < MOST_PUTS_TO_FILL; puts += 1) await isWritten(dice.pick(roomy));
   for (let restarts = 0; restarts < RESTARTS && isFull(); restarts += 1) {
     await until("no member with room leads", () => roomy.includes(site.leaders[0]!));
@@ -65,7 +64,6 @@ export async function restartBesideFullDisk(ground: Ground): Promise<void> {
     log.reach("the leader restarts beside a full disk");
   }
 
-  full.disk.memory.quota = Number.POSITIVE_INFINITY;
-  full.medium.isFull = false;
+  full.setFull(false);
   await until("the disk stays full", () => !isFull());
 }

@@ -8,9 +8,12 @@ import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-sto
 import { ArchiveCheck } from "../archive/archive-check.js";
 import { Backups, withSeries } from "./checks/backups.js";
 import { Truth } from "./checks/truth.js";
+import { Client, ifRefused } from "./clients/client.js";
 import { EarlyCaller } from "./clients/early-caller.js";
 import type { Ground } from "./clients/ground.js";
+import { get } from "./clients/reads.js";
 import { Workload } from "./clients/workload.js";
+import { put } from "./clients/writes.js";
 import { runClone, runTwin } from "./copies.js";
 import { FAULTS_MS, Faults } from "./faults.js";
 import { restartBesideFullDisk } from "./full-neighbour.js";
@@ -20,6 +23,7 @@ import { restoreOldCopy } from "./old-copy.js";
 import { Operator } from "./operator.js";
 import { checkOrderlyStop } from "./orderly-stop.js";
 import { replaceAll } from "./rolling-replacement.js";
+import { serveBesideSickMinority } from "./sick-minority.js";
 import type { Situation } from "./situations.js";
 import { goBackToSnapshots } from "./snapshots.js";
 import { Dice } from "./world/dice.js";
@@ -134,6 +138,28 @@ class Run {
     // A member that stays out for long would be replaced.
     if (settings.replaceAfterMs === undefined && dice.chance(0.3) && (await heal()))
       await restoreOldCopy(this.#site, heal);
+    if (hasRoomyMajority && (await heal())) await this.#leaveMinoritySick();
+  }
+
+  async #leaveMinoritySick(): Promise<void> {
+    const site = this.#site;
+    const servers = site.machines.filter(({ name }) => name !== site.settings.witness);
+    // A client that they shared might be waiting for a login at a sick member.
+    const clients = new Map(servers.map((machine) => [machine, new Client(site, "root")]));
+    const fault = await serveBesideSickMinority({
+      site,
+      servers,
+      leader: site.leaders[0],
+      spare: Math.floor((site.machines.length - 1) / 2),
+      use: (at) =>
+        put(this.#ground, clients.get(at)!, { at })
+          .then(() => get(this.#ground, clients.get(at)!, at))
+          .then(
+            () => true,
+            (error) => ifRefused(error) ?? false,
+          ),
+    });
+    if (fault !== null) site.log.reach(fault);
   }
 
   /** Lets time pass until `isDone`, or for `ms`. Resolves with whether it is done. */

@@ -3,6 +3,13 @@
 
 import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
 
+export const LASTING_FAULTS = [
+  "a minority stays in a restart loop",
+  "a minority's disks stay full",
+  "a minority's links stay thin",
+  "a minority's clocks stay wrong",
+] as const;
+
 export const SITUATIONS = {
   discovery: [
     "a discovered cluster is whole in the end",
@@ -97,6 +104,7 @@ export const SITUATIONS = {
   "the archive of the log": ARCHIVE_SITUATIONS,
   "snapshots between members": ["a member installs a snapshot"],
   "repair of a store": ["a member restarts to rebuild its store"],
+  "lasting faults": LASTING_FAULTS,
   "full disks and memory": [
     "a member has a full disk",
     "the leader restarts beside a full disk",

@@ -77,7 +77,7 @@ export class ShardMachine extends NodeMachine {
   }
 
   /** The placement group and the copies can then use only the space that they free themselves. */
-  setFull(isFull: boolean): void {
+  override setFull(isFull: boolean): void {
     this.#isFull = isFull;
     this.#failingStatement = isFull ? this.#cluster.site.dice.pick(["COMMIT", "wal_checkpoint", null]) : null;
     for (const { memory } of [this.disk, ...Array.from(this.copies.values(), ({ disk }) => disk)])

@@ -1,4 +1,5 @@
 // Reads of keys, lists and backups, each compared with the truth.
+
 import { concatBytes } from "../../../src/base/bytes.js";
 import { bytesOfLatin1, latin1OfBytes } from "../../../src/base/latin1.js";
 import { failureOf } from "../../../src/server/etcd/calls/errors.js";
@@ -14,14 +15,15 @@ import {
 } from "../../../src/transport/proto/gen/rpc.js";
 import { checkRange, demand } from "../checks/answers.js";
 import { prefixOf } from "../checks/naive-rights.js";
+import type { Machine } from "../world/machine.js";
 import { DRIFT } from "../world/process.js";
 import { type Client, isRefusal, KV, MAINTENANCE } from "./client.js";
 import { type Ground, someKey, someRange } from "./ground.js";
 
-export function get(ground: Ground, client: Client): Promise<void> {
+export function get(ground: Ground, client: Client, at?: Machine): Promise<void> {
   const { dice } = ground.site;
   const request = RangeRequest.fromPartial({ key: someKey(dice), serializable: dice.chance(0.2) });
-  return judged(ground, client, request, () => client.call(KV.range, request));
+  return judged(ground, client, request, () => client.call(KV.range, request, at && { at }));
 }
 
 /** Often at the pace of a slow client. */

@@ -85,6 +85,16 @@ export class Machine {
     Object.assign(this.medium, { chunks: new Map(chunks), head, condemned });
   }
 
+  setFull(isFull: boolean): void {
+    this.disk.memory.quota = isFull ? 0 : Number.POSITIVE_INFINITY;
+    this.medium.isFull = isFull;
+  }
+
+  /** For the process that runs now. */
+  setClockError(ms: number): void {
+    this.process!.life.wallAhead = ms;
+  }
+
   tell(text: string): void {
     this.#site.log.tell(`${this.name} ${this.address}`, text);
   }

@@ -40,5 +40,6 @@ test("the error for a full disk names the shard and the node", () =>
 test("a refused retry says that the first attempt may have run", () =>
   assert.rejects(callAfter("unknown"), {
     code: "OUTCOME_UNKNOWN",
-    message: /^the command may have been executed; its retry failed: .*the disk is full; .* only with the option once$/,
+    message:
+      /^the command may have been executed; its retry failed: .*the disk is full; .* only with the option once$/,
   }));

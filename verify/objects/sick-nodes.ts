@@ -1,0 +1,31 @@
+// The trial with a minority that stays sick, for nodes with or without shards.
+import { serveBesideSickMinority } from "../server/sick-minority.js";
+import { type Callers, tolerate } from "./callers.js";
+import type { Cluster } from "./cluster.js";
+import type { Running } from "./node-machine.js";
+import { KEYS } from "./program.js";
+
+/** In a cluster at rest that can do without a node. It is not whole afterwards. */
+export async function minorityStaysSick(cluster: Cluster, callers: Callers): Promise<void> {
+  const { site, model, withState } = cluster;
+  const use = async (running: Running): Promise<boolean> => {
+    const key = site.dice.pick(KEYS);
+    if (!(await callers.call(running, "room", key))) return false;
+    try {
+      await running.node.objects.room!.get(key).queries.state();
+      return true;
+    } catch (error) {
+      tolerate(cluster, running, key, error);
+      return false;
+    }
+  };
+  cluster.mayLackSpace = true;
+  const fault = await serveBesideSickMinority({
+    site,
+    servers: withState,
+    leader: withState.find(({ isLeader }) => isLeader),
+    spare: cluster.spareNodes,
+    use: async ({ running }) => running !== null && use(running),
+  });
+  if (fault !== null) model.reached.add(fault);
+}
