@@ -84,6 +84,7 @@ export class Hub implements HubPort {
       },
       onCarrying: (node) => {
         for (const host of this.#hosts) host.onCarrying(node);
+        this.#router.onCarrying?.(node);
       },
       onMessage: (from, message) => this.#onMessage(from, message),
       onMalformed: (from, error) => this.warn({ text: `node ${from} sent a malformed message`, error }),

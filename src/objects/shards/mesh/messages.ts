@@ -109,6 +109,8 @@ export interface SnapshotPiece {
 export interface RouterPort {
   onView(view: View): void;
   receive(from: NodeId, reply: ReplyMessage): void;
+  /** As in `HostPort`. */
+  onCarrying?(node: NodeId): void;
 }
 
 export interface HostPort {

@@ -69,6 +69,10 @@ export class Router implements RouterPort, Backend {
     this.waiters.wake();
   }
 
+  onCarrying(node: NodeId): void {
+    for (const way of this.ways) way.onCarrying(node);
+  }
+
   receive(from: NodeId, reply: ReplyMessage): void {
     this.ways[reply.shard]?.receive(from, reply);
   }

@@ -10,11 +10,11 @@ import type { Verdict } from "../mesh/messages.js";
 import { NO_VIEW, type View } from "../mesh/view.js";
 import { ToShard } from "./to-shard.js";
 
-/** Node 2 has the only copy of shard 1, and refuses the second attempt. */
-function callAfter(firstVerdict: Verdict): Promise<unknown> {
+/** Node 2 has the only copy of shard 1. */
+function wayToNode2(send = () => {}) {
   const clock = new ManualClock();
   const options = { clock, electionMs: 500, requestTimeoutMs: 5000, nextNumber: () => 7 };
-  const way = new ToShard(1, { ...options, memory: new MemoryLimit(1 << 20), hub: { send() {} } });
+  const way = new ToShard(1, { ...options, memory: new MemoryLimit(1 << 20), hub: { send } });
   const copy = { node: 2, id: 1, leader: 1, ballot: 1, isServing: true, identity: { run: 1 } };
   const shards = [{ copies: [] }, { copies: [copy] }];
   way.onView({
@@ -23,6 +23,12 @@ function callAfter(firstVerdict: Verdict): Promise<unknown> {
     nodes: new Map([[2, { connection: 1 }]]),
     shards,
   } as unknown as View);
+  return { way, clock };
+}
+
+/** The copy refuses the second attempt. */
+function callAfter(firstVerdict: Verdict): Promise<unknown> {
+  const { way, clock } = wayToNode2();
   const call = way.call({ id: "cart/ada", command: "add", argument: "tea", once: "" }, undefined);
   const reply = { kind: "reply", shard: 1, number: 7 } as const;
   way.receive(2, { ...reply, verdict: firstVerdict, value: "no leader" });
@@ -43,3 +49,18 @@ test("a refused retry says that the first attempt may have run", () =>
     message:
       /^the command may have been executed; its retry failed: .*the disk is full; .* only with the option once$/,
   }));
+
+test("a large call is sent again only after its link has stopped carrying", () => {
+  let attempts = 0;
+  const { way, clock } = wayToNode2(() => {
+    attempts += 1;
+  });
+  void way.call({ id: "cart/ada", command: "add", argument: "x".repeat(100_000), once: "" }, undefined);
+  for (let i = 0; i < 30; i += 1) {
+    clock.advance(100);
+    way.onCarrying(2);
+  }
+  assert.equal(attempts, 1);
+  clock.advance(1200);
+  assert.equal(attempts, 2);
+});

@@ -23,6 +23,7 @@ import type { HubPort, ReplyMessage, Request } from "../mesh/messages.js";
 import type { CopyReport, NodeId } from "../mesh/reports.js";
 import { connectedNode, entryFor, NO_VIEW, type View } from "../mesh/view.js";
 
+const LARGE_CALL_BYTES = 32 << 10;
 const NEVER = Number.POSITIVE_INFINITY;
 
 export interface ToShardOptions extends OpenCallsOptions {
@@ -278,6 +279,14 @@ export class ToShard implements Way<Details, Attempt> {
     for (const call of [...this.#calls.unsent]) this.#attemptOrGiveUp(call, now);
     this.#answering = 0;
     if (this.#avoided.size > 0) this.#calls.checkLater();
+  }
+
+  /** A large call may be what the link is carrying, so it is not sent again (P7). A small one may try elsewhere. */
+  onCarrying(node: NodeId): void {
+    const now = this.#options.clock.now();
+    for (const { attempt, bytes, details } of this.#sent.values())
+      if (attempt?.node === node && bytes >= LARGE_CALL_BYTES)
+        details.retryAt = now + details.attemptTimeoutMs;
   }
 
   #withdrawIfLate(call: ShardCall, now: number): void {

@@ -98,7 +98,11 @@ const hosts: WatchedHost[] = ports.map((port, index) =>
   watchedHost(hub, assembly.program.objects, { synodSetup, port, index }, supervision),
 );
 hub.attach(
-  { onView: (view) => announce("onView", view), receive: (from, reply) => program.send(from, reply) },
+  {
+    onView: (view) => announce("onView", view),
+    onCarrying: (node) => program.tell("onCarrying", node),
+    receive: (from, reply) => program.send(from, reply),
+  },
   hosts,
 );
 for (const name of ["leader", "fault"] as const)

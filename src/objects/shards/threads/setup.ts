@@ -52,7 +52,7 @@ export interface HostData {
 /** A host offers the router none. */
 export type NoFunctions = Record<never, never>;
 
-export interface ProgramForHub extends Pick<RouterPort, "onView"> {
+export interface ProgramForHub extends Pick<Required<RouterPort>, "onView" | "onCarrying"> {
   readings(readings: Readings): void;
   event(name: keyof ReplicaEvents, event: ReplicaEvents[keyof ReplicaEvents]): void;
   log(level: keyof Logger, fields: object, text: string): void;

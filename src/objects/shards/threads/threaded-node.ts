@@ -88,6 +88,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   });
   const forHub: ProgramForHub = {
     onView: (view) => router.onView(view),
+    onCarrying: (node) => router.onCarrying(node),
     readings(fresh) {
       readings = fresh;
       checkInspector();
