@@ -76,18 +76,6 @@ describe("a refusal", () => {
     });
   }
 
-  test("stays if an attempt that was lost with its leader has acted on it", async (t) => {
-    let effect: Effect = (context) => credit(context).catch(() => refund(context).then(() => hang(context)));
-    const { world, crash, walletOf } = await worldWith(t, (context) => effect(context));
-    await walletOf().commands.pay();
-    await world.sleep(500);
-    await walletOf().commands.open();
-    effect = credit;
-    await crash();
-    await world.sleep(10_000);
-    assert.equal(await walletOf().queries.cents(), 100);
-  });
-
   test("that is forgotten stops the commands of an overdue attempt that has received it", async (t) => {
     let resume!: () => void;
     const resumed = new Promise<void>((resolve) => {
@@ -106,7 +94,19 @@ describe("a refusal", () => {
   });
 });
 
-test("an effect whose leaders die is paused, with an alarm, for a minute up to a day", async (t) => {
+test("objects refusal not final: it stays if an attempt of a dead leader has acted on it", async (t) => {
+  let effect: Effect = (context) => credit(context).catch(() => refund(context).then(() => hang(context)));
+  const { world, crash, walletOf } = await worldWith(t, (context) => effect(context));
+  await walletOf().commands.pay();
+  await world.sleep(500);
+  await walletOf().commands.open();
+  effect = credit;
+  await crash();
+  await world.sleep(10_000);
+  assert.equal(await walletOf().queries.cents(), 100);
+});
+
+test("objects pause cut short: a suspect effect waits from a minute to a day, with an alarm", async (t) => {
   let attempts = 0;
   const { world, crash, walletOf } = await worldWith(t, (context) =>
     (++attempts < 12 ? hang : refund)(context),

@@ -6,7 +6,7 @@ import { testCluster } from "../testing/index.js";
 import { jsonObject } from "./index.js";
 import { cart } from "./objects-for-tests.js";
 
-test("a running node without a migration in force is ready for as long as another one serves it", async () => {
+test("objects rollback ready: without a migration in force, only a running node that is served is ready", async () => {
   await using world = await testCluster({ objects: { cart }, driver });
   const probe = async (id: number): Promise<void> => {
     const patience = new AbortController();
