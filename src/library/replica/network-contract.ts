@@ -32,7 +32,7 @@ const CLUSTER = "00112233445566ff";
 
 export function identityOf(replica: ReplicaId, changed: Partial<Identity> = {}): Identity {
   const diskId = replica.toString(16).padStart(32, "0");
-  return { clusterId: CLUSTER, replica, diskId, incarnation: 1, run: replica, knownVersion: 8, ...changed };
+  return { clusterId: CLUSTER, replica, diskId, incarnation: 1, run: replica, knownVersion: 7, ...changed };
 }
 
 export function numbered(round: number): PeerMessage {
