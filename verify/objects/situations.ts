@@ -4,6 +4,7 @@ import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
 import { LASTING_FAULTS } from "../server/situations.js";
 
 const COMMON = [
+  ...LASTING_FAULTS,
   "an alarm runs",
   "an alarm succeeds after a failure",
   "an alarm is cancelled or replaced",
@@ -60,7 +61,6 @@ const COMMON = [
 
 export const SITUATIONS = [
   ...ARCHIVE_SITUATIONS,
-  ...LASTING_FAULTS,
   ...COMMON,
   "an error keeps its class",
   "a node installs a snapshot",

@@ -38,7 +38,7 @@ const FAULTS: Record<LastingFault, (site: Site, machine: Machine, isOver: () => 
   },
   "a minority's disks stay full": (_site, machine) => machine.setFull(true),
   "a minority's links stay thin"({ dice, machines, network }, machine) {
-    const bytesPerMs = dice.pick([30, 100]);
+    const bytesPerMs = dice.pick([3, 10, 30]);
     const own = machine.process!.identity!.replica;
     for (const other of machines.flatMap(({ process }) => process?.identity?.replica ?? []))
       for (const wire of [network.wire(own, other), network.wire(other, own)]) wire.bytesPerMs = bytesPerMs;

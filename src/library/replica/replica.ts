@@ -257,6 +257,11 @@ export class Replica<C, R, Q, A> {
     return this.#running?.congestion.carriedAt(peer) ?? Number.NEGATIVE_INFINITY;
   }
 
+  /** Whether the link to `peer` is so much slower than those of a quorum that it must not lead (E8). */
+  isSlowPeer(peer: ReplicaId): boolean {
+    return this.#running?.slowPeers.has(peer) === true;
+  }
+
   /** Whether the link to `peer` is congested, while those to a quorum are not. */
   isStraggler(peer: ReplicaId): boolean {
     return this.#running?.congestion.isStraggler(peer) === true;

@@ -4,7 +4,12 @@
 import { assert } from "../../base/assert.js";
 import { every } from "../../base/wait.js";
 import { fault, isBusy } from "../../library/for-products/errors.js";
-import { type Identity, pause, type ReplicaEvents } from "../../library/for-products/replicas.js";
+import {
+  decodeMessage,
+  type Identity,
+  pause,
+  type ReplicaEvents,
+} from "../../library/for-products/replicas.js";
 import type { Entries } from "../machine/catalog.js";
 import { checkProgram } from "../machine/shapes.js";
 import { missingCommands } from "../node/catalog-keeper.js";
@@ -173,9 +178,17 @@ export class Hub implements HubPort {
       this.#viewChanged();
       return;
     }
+    if (this.#isFromSlowLeader(from, message)) return;
     // The message may be from a copy that has only just been reported.
     this.#sendView();
     this.#deliver(from, message);
+  }
+
+  /** All shards share the placement group's links, so its verdict on a slow one holds for them too (E8). */
+  #isFromSlowLeader(from: NodeId, message: ShardMessage): boolean {
+    if (message.kind !== "frame" || !this.placementGroup.replica.isSlowPeer(from)) return false;
+    const kind = decodeMessage(message.bytes)?.kind;
+    return kind === "heartbeat" || kind === "prepare";
   }
 
   #deliver(from: NodeId, message: ShardMessage): void {

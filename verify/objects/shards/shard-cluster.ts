@@ -77,6 +77,10 @@ export class ShardCluster extends Cluster {
     return this.copies >= 3;
   }
 
+  override get spareNodes(): number {
+    return Math.floor((this.copies - 1) / 2);
+  }
+
   override shardOf({ type, key }: Address): number {
     return shardOf(idOf(type, key), this.shards);
   }

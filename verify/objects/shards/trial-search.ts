@@ -3,6 +3,7 @@
 
 import { rm } from "node:fs/promises";
 import type { Search } from "../../search/search.js";
+import { LASTING_FAULTS } from "../../server/situations.js";
 import { Callers } from "../callers.js";
 import { KEYS, Release } from "../program.js";
 import { deployUnderWatches } from "../releases.js";
@@ -14,6 +15,7 @@ import { tryAtRest } from "./trials.js";
 
 export const search: Search = {
   situations: [
+    ...LASTING_FAULTS,
     "a leader's disk fills up while its shard serves",
     "a leader stops while a follower's disk is full",
     "a zone is lost for good",

@@ -6,6 +6,7 @@ import { demand } from "../../server/checks/answers.js";
 import type { Callers } from "../callers.js";
 import { admit } from "../faults.js";
 import { KEYS } from "../program.js";
+import { minorityStaysSick } from "../sick-nodes.js";
 import { endlessCallCostsOneNode, slowCallIsAnswered } from "../slow-commands.js";
 import { copiesAreDeleted, forgetVolumes, replaceInTurn, replacementCompletesLate } from "./operator.js";
 import type { ShardCluster } from "./shard-cluster.js";
@@ -263,6 +264,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     replacementCompletesLate,
     slowCallIsAnswered,
     endlessCallCostsOneNode,
+    minorityStaysSick,
   };
   const mayLose = !cluster.isCalm && cluster.copies === 3;
   // A spare node rebuilds the lost copies before a replacement has started, which leaves little to test.
@@ -284,6 +286,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
     replacementCompletesLate: mayLose && cluster.machines.length >= 5 ? 5 : 0,
     slowCallIsAnswered: !cluster.isCalm ? 2 : 0,
     endlessCallCostsOneNode: mayLose ? 2 : 0,
+    minorityStaysSick: !cluster.isCalm && cluster.copies >= 3 ? 10 : 0,
   });
   cluster.site.log.tell("-", `trial: ${name}`);
   await trials[name](cluster, callers);

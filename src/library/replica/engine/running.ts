@@ -60,7 +60,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #standstill: Standstill;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
-  readonly #slowPeers: SlowPeers;
+  readonly slowPeers: SlowPeers;
   readonly congestion: Congestion;
   readonly lag: Lag;
   readonly upgrade: UpgradeGate;
@@ -114,7 +114,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.reconciler = this.#makeReconciler();
     this.#connectReconciler();
     this.preferred = this.#makePreferredLeader();
-    this.#slowPeers = this.#makeSlowPeers();
+    this.slowPeers = this.#makeSlowPeers();
     this.time = this.#makeTimekeeper();
     this.#version = opened.version();
     this.#followRoster();
@@ -498,7 +498,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
         } else if (event.kind === "message") {
           this.congestion.onMessage(event.from);
           const { kind } = event.message;
-          if ((kind === "heartbeat" || kind === "prepare") && this.#slowPeers.has(event.from)) return;
+          if ((kind === "heartbeat" || kind === "prepare") && this.slowPeers.has(event.from)) return;
         }
         const left = admitted(event, { machine, space, wal, core: this.#core });
         if (left !== null) this.#path.post(left);
@@ -516,9 +516,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   #onCarrying(peer: ReplicaId, progress: LinkProgress | undefined): void {
     this.congestion.onCarrying(peer, progress);
-    this.#slowPeers.onCarrying(peer);
+    this.slowPeers.onCarrying(peer);
     this.#transfer.onCarrying(peer);
-    const isSlowPeer = this.#slowPeers.has(peer);
+    const isSlowPeer = this.slowPeers.has(peer);
     this.#path.post({ kind: "carrying", peer, isSlowPeer });
     if (!isSlowPeer) this.#joined.context.options.tunnel?.onCarrying(peer);
   }

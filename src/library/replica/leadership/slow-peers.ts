@@ -12,8 +12,8 @@ const SAMPLE_MS = 1000;
 /** That is 12 Mbit/s. A busy process can make a fast link seem slow, but hardly so slow. */
 const MAX_SLOW_BYTES_PER_MS = 1500;
 const MUCH_FASTER = 4;
-/** A slow link gets only the first. The last exceeds the burst that a traffic shaper lets through at full speed. */
-const PROBE_BYTES = [32 << 10, 128 << 10, 512 << 10];
+/** A slow link ends this early. The last exceeds the burst that a traffic shaper lets through at full speed. */
+const PROBE_BYTES = [2 << 10, 8 << 10, 32 << 10, 128 << 10, 512 << 10];
 /** A step that takes no longer may have been slow only because of the distance. */
 const ROUND_TRIP_MS = 100;
 const PROBE_EVERY_MS = 60_000;
