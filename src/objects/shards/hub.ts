@@ -88,8 +88,9 @@ export class Hub implements HubPort {
         this.#viewChanged();
       },
       onCarrying: (node) => {
-        for (const host of this.#hosts) host.onCarrying(node);
         this.#router.onCarrying?.(node);
+        if (this.placementGroup.replica.isSlowPeer(node)) return;
+        for (const host of this.#hosts) host.onCarrying(node);
       },
       onMessage: (from, message) => this.#onMessage(from, message),
       onMalformed: (from, error) => this.warn({ text: `node ${from} sent a malformed message`, error }),

@@ -520,7 +520,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.#transfer.onCarrying(peer);
     const isSlowPeer = this.slowPeers.has(peer);
     this.#path.post({ kind: "carrying", peer, isSlowPeer });
-    if (!isSlowPeer) this.#joined.context.options.tunnel?.onCarrying(peer);
+    this.#joined.context.options.tunnel?.onCarrying(peer);
   }
 
   /** G12. Call this when a history has been compared, and when the leader has changed. */

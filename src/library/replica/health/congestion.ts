@@ -6,6 +6,8 @@ import type { LinkProgress } from "../ports.js";
 const CONGESTED_AFTER_MS = 200;
 /** A link has had a break if a report is missing, and the next one is this late. */
 const LATE_MS = 50;
+/** A report counts for no more, since one of the two processes may have paused in the middle of a message. */
+const MAX_REPORT_MS = 400;
 
 export interface CongestionPorts {
   now(): number;
@@ -38,11 +40,13 @@ export class Congestion {
     const now = this.#ports.now();
     this.#carriedAt.set(peer, now);
     if (progress === undefined) return;
-    const { bytes, ms } = progress;
+    const ms = Math.min(progress.ms, MAX_REPORT_MS);
     const last = this.#periods.get(peer);
     const period =
-      last !== undefined && now - ms < last.endsAt ? last : { bytes: 0, ms: 0, blockedMs: 0, endsAt: 0 };
-    period.bytes += bytes;
+      last !== undefined && now - progress.ms < last.endsAt
+        ? last
+        : { bytes: 0, ms: 0, blockedMs: 0, endsAt: 0 };
+    period.bytes += progress.bytes;
     period.ms += ms;
     period.blockedMs += ms;
     period.endsAt = now + ms + LATE_MS;
