@@ -1,5 +1,6 @@
 // Effects that are tried again, in virtual time: after a refused call (O11), and after their leader has died (O12).
 import assert from "node:assert/strict";
+import { AsyncResource } from "node:async_hooks";
 import { describe, type TestContext, test } from "node:test";
 import { driver } from "../sqlite/machines-for-tests.js";
 import { testCluster } from "../testing/index.js";
@@ -52,6 +53,7 @@ const hang: Effect = ({ objects, key }) =>
     .then(() => new Promise(() => {}));
 
 describe("a refusal", () => {
+  const pool = new AsyncResource("pool");
   const reactions: [string, (context: EffectContext, refusal: Error) => Promise<unknown>, number][] = [
     ["is forgotten if it is rethrown", (_, refusal) => Promise.reject(refusal), 1],
     ["is forgotten if it is the error's cause", (_, cause) => Promise.reject(new Error("no", { cause })), 1],
@@ -60,6 +62,11 @@ describe("a refusal", () => {
     [
       "stays if a command follows",
       (context, refusal) => refund(context).then(() => Promise.reject(refusal)),
+      100,
+    ],
+    [
+      "stays if a command follows from a pool, which has lost the async context",
+      (context, refusal) => pool.runInAsyncScope(() => refund(context)).then(() => Promise.reject(refusal)),
       100,
     ],
   ];

@@ -31,11 +31,11 @@ export class EffectCalls {
     this.#keep = keep;
   }
 
-  /** The attempt that is making a call, if any. */
-  static of(cluster: Cluster, { once }: Call): EffectCalls | null {
+  /** The attempt that is making a call, if any. `owner` is the one whose context has the handle. */
+  static of(cluster: Cluster, { once }: Call, owner?: EffectCalls): EffectCalls | null {
     const attempts = running.get(cluster);
     if (attempts === undefined) return null;
-    const found = current.getStore();
+    const found = owner !== undefined && !owner.#hasReturned ? owner : current.getStore();
     const own = found !== undefined && found.#cluster === cluster ? found : null;
     if (own !== null && once.includes(own.#id)) return own;
     if (once !== "") for (const attempt of attempts) if (once.includes(attempt.#id)) return attempt;

@@ -103,12 +103,14 @@ function methodsOf(
   type: ObjectType,
   key: string,
   cluster: Cluster,
+  attempt?: EffectCalls,
 ): { commands: Record<string, Method<CommandOptions>>; queries: Record<string, Method<ReadOptions>> } {
   checkKey(key, "a key");
   const id = idOf(type.name, key);
   const commands: Record<string, Method<CommandOptions>> = {};
   for (const command of type.entry.commands)
-    commands[command] = (argument, options) => call(type, cluster, { id, command, argument }, options);
+    commands[command] = (argument, options) =>
+      call(type, cluster, { id, command, argument }, options, attempt);
   const queries: Record<string, Method<ReadOptions>> = {};
   for (const query of type.queryNames)
     queries[query] = (argument, options) => cluster.read({ id, query, argument }, options);
@@ -121,11 +123,12 @@ function call(
   cluster: Cluster,
   given: Omit<Call, "once">,
   options: CommandOptions | undefined,
+  attempt: EffectCalls | undefined,
 ): Promise<unknown> {
   try {
     const checked = checkedCall(type, given, options);
     const send = (): Promise<unknown> => cluster.call(type.name, checked, options?.signal);
-    return EffectCalls.of(cluster, checked)?.call(checked, send) ?? send();
+    return EffectCalls.of(cluster, checked, attempt)?.call(checked, send) ?? send();
   } catch (error) {
     return Promise.reject(error);
   }
@@ -150,10 +153,10 @@ function checkedCall(
   return { id, command, once: options?.once ?? "", argument: treeOf(argument) };
 }
 
-export function effectObjects(types: Types, cluster: Cluster): EffectObjects {
+export function effectObjects(types: Types, cluster: Cluster, attempt: EffectCalls): EffectObjects {
   const collections = Array.from(types, ([name, type]) => [
     name,
-    { get: (key: string) => ({ key, ...methodsOf(type, key, cluster) }) },
+    { get: (key: string) => ({ key, ...methodsOf(type, key, cluster, attempt) }) },
   ]);
   return Object.fromEntries(collections);
 }

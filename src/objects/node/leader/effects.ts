@@ -19,7 +19,6 @@ const EFFECT_TIMEOUT_MS = 60_000;
 
 export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal): DueWork {
   const { replica, objects, runner } = group;
-  const callable = effectObjects(objects.types, cluster);
   const runEffect = effectsWithSuspicion(group, cluster, term);
   const keepRefusal = async (call: RefusedCall): Promise<boolean> =>
     !objects.knowsFinalRefusals ||
@@ -30,6 +29,7 @@ export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal)
     const effect = replica.withState(() => objects.store.effect(id));
     if (effect === null || term.aborted) return;
     const calls = new EffectCalls(cluster, id, keepRefusal);
+    const callable = effectObjects(objects.types, cluster, calls);
     const failure = await attempt(group, id, effect, callable, calls, term);
     const refused = calls.end(failure);
     // The next leader tries again at once.
