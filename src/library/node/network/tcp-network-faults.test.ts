@@ -14,7 +14,7 @@ afterEach(() => lab.close());
 describe("refusals are reported on both sides", () => {
   const otherVersion = startFrame(FRAME_KINDS.hello);
   otherVersion.u32(0x53594e44);
-  otherVersion.u16(9);
+  otherVersion.u16(999);
   const table: readonly [string, (peer: RawPeer) => RawPeer, RegExp][] = [
     [
       "another version",
