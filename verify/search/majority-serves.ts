@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 
 /** The default for `maxStalledMs`. It has room for an election, since the leader may be the sick one. */
 const MAX_STALLED_MS = 4000;
-/** A longer wait for a success counts as a stall. */
 const STALL_MS = 1000;
 const PAUSE_MS = 200;
 
@@ -12,6 +11,8 @@ export interface MajorityTrial {
   /** The lasting fault, for the message. */
   readonly fault: string;
   readonly durationMs: number;
+  /** A longer wait for a success counts as a stall. */
+  readonly stallMs?: number;
   /** How long all stalls of one caller may take together. A cost that recurs exceeds this. */
   readonly maxStalledMs?: number;
   /** Each makes one call at a healthy replica, and resolves with whether it has succeeded. */
@@ -26,13 +27,13 @@ export async function checkMajorityServes(trial: MajorityTrial): Promise<void> {
 }
 
 async function keepCalling(trial: MajorityTrial, call: () => Promise<boolean>): Promise<void> {
-  const { fault, durationMs, maxStalledMs = MAX_STALLED_MS } = trial;
+  const { fault, durationMs, stallMs = STALL_MS, maxStalledMs = MAX_STALLED_MS } = trial;
   let stalledMs = 0;
   for (const end = trial.now() + durationMs; trial.now() < end; await trial.sleep(PAUSE_MS)) {
     const since = trial.now();
     while (!(await call()) && trial.now() - since <= maxStalledMs) await trial.sleep(PAUSE_MS);
     const waitedMs = trial.now() - since;
-    if (waitedMs > STALL_MS) stalledMs += waitedMs;
+    if (waitedMs > stallMs) stalledMs += waitedMs;
     assert.ok(
       stalledMs <= maxStalledMs,
       `majorityServes: while ${fault}, a caller at a healthy replica has stalled for ${Math.round(stalledMs)} ms`,

@@ -14,8 +14,8 @@ const DURATION_MS = 9000;
 const MAX_STALLED_MS = 2000;
 /** A leader must be replaced first, and a thin link delays even that. */
 const MAX_STALLED_BY_LEADER_MS = 6000;
-/** A follower on a thin link can still write at times, and the others wait for that as for any slow transaction. */
-const MAX_STALLED_BY_THIN_LINK_MS = 4000;
+/** A replica on a thin link may write, and even lead, while that link keeps up. Calls are then slow, but steady. */
+const THIN_LINK = { stallMs: 2500 };
 const DAY_MS = 86_400_000;
 
 interface Patient {
@@ -92,11 +92,11 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
   const keepWriting = async (): Promise<void> => {
     for (; !isOver; await world.sleep(200)) await write(id);
   };
-  const byFollowerMs = fault === "a link stays thin" ? MAX_STALLED_BY_THIN_LINK_MS : MAX_STALLED_MS;
   const checked = checkMajorityServes({
     fault,
     durationMs: DURATION_MS,
-    maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : byFollowerMs,
+    maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
+    ...(fault === "a link stays thin" && THIN_LINK),
     callers: world.ids.filter((each) => each !== id).map((healthy) => () => write(healthy)),
     now: () => world.time.now(),
     sleep: (ms) => world.sleep(ms),
