@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.js";
 import { mockTimers } from "../../test/support/mock-timers.js";
 import { until } from "../../test/support/until.js";
-import { numbers, onCluster } from "./cluster-for-tests.js";
+import { numbers, onCluster, TIMEOUTS } from "./cluster-for-tests.js";
 import { MemoryBudget } from "./engine/memory-budget.js";
 import { openDatabase } from "./index.js";
 import { processBudget } from "./threads/node-threads.js";
@@ -12,6 +12,7 @@ import { plainQuery } from "./threads/runner.js";
 
 const TOTAL = 8 << 20;
 const LARGE = "SELECT randomblob(500000)";
+const TAKEN = { code: "SQLITE_BUSY", message: /taken the memory/ };
 
 test("packed rows have the values of plain ones", () =>
   onCluster(async ({ client, sessions }) => {
@@ -34,15 +35,22 @@ test("packed rows have the values of plain ones", () =>
     assert.deepEqual("rows" in result && result.rows, expected);
   }));
 
-test("while others have the memory, a large read waits, small calls go on, and a refused write is undone", () => {
+test("while others have the memory, a large read waits, small calls and writers go on, and a refused write is undone", () => {
   const memory = new MemoryBudget(TOTAL);
   return onCluster(
     async ({ client }, _leader, cluster) => {
       const release = memory.hold(7 << 20);
       await client.execute("CREATE TABLE t (a)");
       await client.execute("INSERT INTO t VALUES (1) RETURNING a");
-      for (const sql of [LARGE, `INSERT INTO t ${LARGE} RETURNING a`])
-        await assert.rejects(client.execute(sql), { code: "SQLITE_BUSY", message: /taken the memory/ });
+      await assert.rejects(client.execute(LARGE), TAKEN);
+      const insert = `INSERT INTO t ${LARGE} RETURNING a`;
+      const releaseRest = memory.hold(1 << 20);
+      const stream = await client.begin();
+      for (const sql of [insert, LARGE, "ROLLBACK"]) await stream.execute(sql);
+      const releaseReserve = memory.hold(8 << 20);
+      await assert.rejects(client.execute(insert), TAKEN);
+      releaseReserve();
+      releaseRest();
       assert.deepEqual(await client.rows("SELECT a FROM t"), [[1n]]);
       await Promise.all([client.rows(LARGE), client.rows(LARGE), cluster.sleep(3000).then(release)]);
       assert.equal(memory.usedBytes, 0);
@@ -99,3 +107,71 @@ test("a client that stalls loses its answer only while memory is scarce", async 
   await ticking(() => memory.usedBytes <= usedBytes - 3e7);
   await assert.rejects(dropped.text());
 });
+
+test("an idle worker with temporary tables holds none of the budget, and cannot grow read by read", () => {
+  const memory = new MemoryBudget(TOTAL);
+  return onCluster(
+    async ({ client }) => {
+      const stream = client.stream();
+      await stream.execute("CREATE TEMP TABLE t (a)");
+      await stream.execute("SELECT length(randomblob(27e6))");
+      assert.equal(memory.usedBytes, 0);
+      await assert.rejects(stream.execute("SELECT length(randomblob(33e6))"), { code: "SQLITE_NOMEM" });
+      await stream.close();
+    },
+    { memory },
+  );
+});
+
+test("idle workers together set aside no more than the size of the budget", () => {
+  const memory = new MemoryBudget(TOTAL);
+  const first = memory.openAccount();
+  const second = memory.openAccount();
+  for (const account of [first, second]) {
+    assert.equal(account.take(5 << 20, "growth"), null);
+    memory.setAside(account);
+  }
+  assert.equal(memory.usedBytes, 2 << 20);
+  assert.equal(first.take(3 << 20, "growth")?.code, "SQLITE_TOOBIG");
+  memory.closeAccount(first);
+  memory.setAside(second);
+  assert.equal(memory.usedBytes, 0);
+});
+
+test("a pipeline waits for memory only once, and a read whose turn comes late still tries", () => {
+  const memory = new MemoryBudget(TOTAL);
+  return onCluster(
+    async ({ client }, _leader, cluster) => {
+      memory.hold((7 << 20) - 600_000);
+      const requests = Array(5).fill({ type: "execute", stmt: { sql: LARGE } });
+      const stream = client.stream();
+      const tooLate = cluster.sleep(2 * TIMEOUTS.busyTimeoutMs);
+      await assert.rejects(Promise.race([stream.pipeline(...requests), tooLate]), TAKEN);
+
+      const release = memory.hold(600_000);
+      await Promise.all([
+        assert.rejects(client.execute("SELECT randomblob(900000)"), TAKEN),
+        cluster.sleep(20).then(() => stream.execute(LARGE)),
+        cluster.sleep(3000).then(release),
+      ]);
+    },
+    { memory },
+  );
+});
+
+test("long values count for about the memory that they take", () =>
+  onCluster(async ({ sessions }) => {
+    const connection = sessions.connect({});
+    for (const [length, rows, factor] of [
+      [10_000, 1, 3.1],
+      [30_000, 1, 1.3],
+      [34_000, 1, 1.3],
+      [44_000, 40, 1.2],
+      [65_536, 40, 1.2],
+    ] as const) {
+      const sql = `SELECT i, zeroblob(${length}) FROM ${numbers(rows)}`;
+      const result = await connection.execute({ ...plainQuery(sql), wantsRows: true });
+      const counted = "rows" in result ? result.memoryBytes! / (length * rows) : 0;
+      assert.ok(counted >= 1 && counted <= factor, `${length} bytes count ${counted} times`);
+    }
+  }));

@@ -190,3 +190,20 @@ test("a deferred transaction stops no writer before its first statement", () =>
     await connect(one).run(INSERT);
     assert.deepEqual(await run(INSERT, "ROLLBACK", "BEGIN", "COMMIT", "SELECT * FROM t"), [{ a: 1 }]);
   }));
+
+test("busyTimeout sets how long a write with a read behind it waits for a silent transaction", () =>
+  onCluster(async (one, _other, cluster) => {
+    const shared = connect(one);
+    const own = connect(one);
+    const writeAndRead = () => Promise.all([shared.run(INSERT), shared.run("SELECT 1")]);
+    await own.run(TABLE, "BEGIN", INSERT);
+    shared.db.configure("busyTimeout", 4000);
+    await Promise.all([writeAndRead(), cluster.sleep(3000).then(() => own.run("COMMIT"))]);
+    shared.db.configure("busyTimeout", 0);
+    await writeAndRead();
+    await own.run("BEGIN", INSERT);
+    await Promise.all([
+      assert.rejects(writeAndRead(), BUSY),
+      cluster.sleep(500).then(() => own.run("COMMIT")),
+    ]);
+  }));

@@ -220,7 +220,8 @@ export class Connection {
     if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)
       checkDrop(this.handle, facts.droppedTable);
     prepared.bind((query.hasOptionalArguments ? valuesOrNulls : valuesFor)(prepared.parameters, query));
-    const collector = new RowCollector(prepared, conditions.mostBytes, conditions.memory);
+    const isInDraft = this.file.view instanceof Draft;
+    const collector = new RowCollector(prepared, conditions.mostBytes, conditions.memory, isInDraft);
     const found = this.#forClient({ facts, conditions, prepared, reason: null }, () =>
       this.#collect(prepared, query, collector),
     );
@@ -258,7 +259,7 @@ export class Connection {
   #mayGrow(active: Active, bytes: number): boolean {
     const { facts, prepared, conditions } = active;
     if (!READING.includes(facts.verb) || prepared?.isReadOnly === false) return true;
-    const refusal = conditions.memory?.take(bytes) ?? null;
+    const refusal = conditions.memory?.take(bytes, "growth") ?? null;
     active.reason ??= refusal?.code === "SQLITE_TOOBIG" ? sqliteError(Code.NOMEM, refusal.message) : refusal;
     return refusal === null;
   }

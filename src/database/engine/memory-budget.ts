@@ -8,6 +8,11 @@ import { busy, type SqlError, tooBig } from "../../sqlite/shared/queries/sql-err
 const UNIT = 1024;
 /** The rest is left to small answers, so that exports do not stop them. */
 const SHARE_OF_LARGE = 7 / 8;
+/** The rows of writers may exceed the budget by this much in all, because they cannot wait. */
+const OVERDRAFT_BYTES = 8 << 20;
+
+/** What memory is taken for. */
+export type Need = "growth" | "large" | "small" | "writer";
 
 export const MEMORY_IS_TAKEN =
   "other answers have taken the memory that this one needs: try again, or ask for fewer rows at a time";
@@ -20,9 +25,16 @@ function unitsOf(bytes: number): number {
   return Math.ceil(bytes / UNIT);
 }
 
+function limitFor(need: Need, totalBytes: number): number {
+  if (need === "writer") return totalBytes + OVERDRAFT_BYTES;
+  return need === "small" ? totalBytes : Math.floor(SHARE_OF_LARGE * totalBytes);
+}
+
 export class MemoryBudget implements AnswerMemory {
   readonly totalBytes: number;
   readonly #used = newCounter();
+  /** The sum of what the accounts have set aside. It is real memory, so it never exceeds `totalBytes`. */
+  #asideBytes = 0;
 
   constructor(totalBytes: number) {
     this.totalBytes = totalBytes;
@@ -42,7 +54,26 @@ export class MemoryBudget implements AnswerMemory {
   }
 
   openAccount(): MemoryAccount {
-    return new MemoryAccount({ totalBytes: this.totalBytes, used: this.#used, own: newCounter() });
+    return new MemoryAccount({
+      totalBytes: this.totalBytes,
+      used: this.#used,
+      own: newCounter(),
+      aside: newCounter(),
+    });
+  }
+
+  /** For a worker that stays without work: what SQLite has grown by no longer keeps answers waiting. */
+  setAside(account: MemoryAccount): void {
+    const units = Math.floor(Math.min(account.bytes, this.totalBytes - this.#asideBytes) / UNIT);
+    this.#asideBytes += UNIT * units;
+    Atomics.add(account.shared.aside, 0, units);
+    account.giveBack(UNIT * units);
+  }
+
+  /** Call this once, when its worker has ended. */
+  closeAccount(account: MemoryAccount): void {
+    this.#asideBytes -= account.asideBytes;
+    account.giveBack(account.bytes);
   }
 }
 
@@ -50,6 +81,7 @@ export interface SharedAccount {
   readonly totalBytes: number;
   readonly used: Int32Array;
   readonly own: Int32Array;
+  readonly aside: Int32Array;
 }
 
 /** One worker's part of the budget. The main thread sees it too, and gives it back when the worker has ended. */
@@ -64,11 +96,16 @@ export class MemoryAccount {
     return UNIT * Atomics.load(this.shared.own, 0);
   }
 
+  /** They count only against further growth of this worker, which could otherwise grow with every read. */
+  get asideBytes(): number {
+    return UNIT * Atomics.load(this.shared.aside, 0);
+  }
+
   /** `bytes` must be whole KiB. Returns the error for the statement if they are not free. */
-  take(bytes: number, isSmall = false): SqlError | null {
+  take(bytes: number, need: Need): SqlError | null {
     const { totalBytes, used, own } = this.shared;
-    const limit = isSmall ? totalBytes : Math.floor(SHARE_OF_LARGE * totalBytes);
-    if (this.bytes + bytes > limit)
+    const limit = limitFor(need, totalBytes);
+    if (this.bytes + bytes + (need === "growth" ? this.asideBytes : 0) > limit)
       return tooBig(
         `the answer would take more than the ${formatSize(limit)} of memory that this process has for all: ask for fewer rows or shorter values, or give it more memory`,
       );

@@ -9,9 +9,17 @@ import type { Prepared } from "./prepared.js";
 
 /** Rows are packed from this length of the answer on. */
 const UNPACKED_BYTES = 32 << 10;
-/** A value takes up to about so many times the memory that it counts for in an answer. */
-const HEAP_FACTOR = 6;
+/** They are also packed from the first row on that is longer than this. */
+const UNPACKED_ROW_BYTES = 16 << 10;
+/** A value that is not packed takes up to about this much, besides its content. */
+const VALUE_MEMORY = 192;
+/** Its content is in two threads, and in the message between them. */
+const COPIES = 3;
+/** A text with one of these takes two bytes for each character. */
+const WIDE = /[\u0100-\uffff]/;
 const SMALL_MEMORY = 32 << 10;
+/** Up to this, rows in a draft go before all others, because a refusal may roll back their transaction. */
+const WRITER_MEMORY = 4 << 20;
 
 export type Collected = Pick<Result, "rows" | "packed" | "bytes" | "memoryBytes">;
 
@@ -20,15 +28,18 @@ export class RowCollector {
   readonly #mostBytes: number;
   /** Without one, nothing is packed. */
   readonly #account: MemoryAccount | undefined;
+  readonly #isInDraft: boolean;
   readonly #rows: StoredValue[][] = [];
   #packer: RowPacker | null = null;
   #bytes = 0;
+  #heapBytes = 0;
   #memoryBytes = 0;
 
-  constructor(prepared: Prepared, mostBytes: number, account: MemoryAccount | undefined) {
+  constructor(prepared: Prepared, mostBytes: number, account: MemoryAccount | undefined, isInDraft: boolean) {
     this.#prepared = prepared;
     this.#mostBytes = mostBytes;
     this.#account = account;
+    this.#isInDraft = isInDraft;
   }
 
   get collected(): Collected {
@@ -62,13 +73,17 @@ export class RowCollector {
 
   /** Returns false if the row is too long for that. */
   #addValues(): boolean {
-    const leftBytes = (this.#account === undefined ? this.#mostBytes : UNPACKED_BYTES) - this.#bytes;
+    const leftBytes =
+      this.#account === undefined
+        ? this.#mostBytes - this.#bytes
+        : Math.min(UNPACKED_ROW_BYTES, UNPACKED_BYTES - this.#bytes);
     if (leftBytes <= 0) return false;
     const found = orError(() => this.#prepared.row(leftBytes));
     if (found instanceof SqlError && found.code === "SQLITE_TOOBIG") return false;
     const row = orThrow(found);
     this.#count(bytesOf(row));
-    const missing = HEAP_FACTOR * this.#bytes - this.#memoryBytes;
+    for (const value of row) this.#heapBytes += VALUE_MEMORY + COPIES * contentBytesOf(value);
+    const missing = this.#heapBytes - this.#memoryBytes;
     if (missing > 0) this.#take(1024 * Math.ceil(missing / 1024));
     this.#rows.push(row);
     return true;
@@ -80,9 +95,16 @@ export class RowCollector {
   }
 
   #take(bytes: number): void {
-    orThrow(this.#account?.take(bytes, this.#memoryBytes + bytes <= SMALL_MEMORY));
+    const total = this.#memoryBytes + bytes;
+    const size = total <= SMALL_MEMORY ? "small" : "large";
+    orThrow(this.#account?.take(bytes, this.#isInDraft && total <= WRITER_MEMORY ? "writer" : size));
     this.#memoryBytes += bytes;
   }
+}
+
+function contentBytesOf(value: StoredValue): number {
+  if (typeof value === "string") return WIDE.test(value) ? 2 * value.length : value.length;
+  return value instanceof Uint8Array ? value.length : 0;
 }
 
 function charactersIn(utf8: Uint8Array): number {

@@ -6,7 +6,7 @@ import { MOST_ANSWER_BYTES } from "../../sqlite/shared/api/listen-options.js";
 import type { Query } from "../../sqlite/shared/hrana/backend.js";
 import { NO_RESULT, type Outcome } from "../../sqlite/shared/queries/results.js";
 import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
-import { firstTokens, statementsOf, unquoted } from "../engine/sql-text.js";
+import { firstTokens, headOf, statementsOf, unquoted } from "../engine/sql-text.js";
 import { plainQuery } from "../threads/runner.js";
 import type { Context } from "./context.js";
 import { runScript } from "./script.js";
@@ -41,10 +41,18 @@ export class LastingConnection {
   #expectsRollback = false;
   /** It is true while a statement runs, unless that controls a transaction or a savepoint. */
   #isInterruptible = false;
+  /** How long a transaction may be silent before a write gives way to a read. */
+  #patienceMs: number;
 
   constructor(context: Context, session: Session) {
     this.#context = context;
     this.session = session;
+    this.#patienceMs = Math.min(PATIENCE_MS, context.timeouts.idleTransactionMs / 2);
+  }
+
+  /** With none at all, a write would also give way while no transaction is silent. */
+  setPatience(ms: number): void {
+    this.#patienceMs = Math.max(LOOK_MS, Math.min(ms, this.#context.timeouts.busyTimeoutMs));
   }
 
   async execute(query: Query): Promise<Outcome> {
@@ -61,15 +69,14 @@ export class LastingConnection {
    */
   async executeQueued(query: Query, call: QueuedCall): Promise<Outcome> {
     const { session } = this;
-    if (!session.isAutocommit) return this.execute(query);
+    if (!session.isAutocommit || headOf(query.sql, 1) === "SELECT") return this.execute(query);
     const context = this.#context;
     const { clock } = context.replica;
-    const patienceMs = Math.min(PATIENCE_MS, context.timeouts.idleTransactionMs / 2);
     let hasGivenWay = false;
     let timer: unknown;
     const look = (): void => {
       const now = clock.now();
-      const dueAt = Math.max(call.calledAt, Math.min(context.silentSince, now)) + patienceMs;
+      const dueAt = Math.max(call.calledAt, Math.min(context.silentSince, now)) + this.#patienceMs;
       hasGivenWay = now >= dueAt && session.isAmongWriters && this.#isInterruptible && call.isReadBehind();
       if (hasGivenWay) session.abandon();
       else timer = clock.at(Math.max(dueAt, now + LOOK_MS), look);

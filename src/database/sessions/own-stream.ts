@@ -49,6 +49,7 @@ export class OwnStream implements StreamSession {
   }
 
   beginPipeline(): void {
+    this.session.beginPipeline();
     this.#unusedPragmas = [];
     this.#hasUnusedTemporary = false;
   }

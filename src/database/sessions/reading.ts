@@ -13,24 +13,36 @@ import { type Done, doneOn } from "./writers.js";
 
 const AGAIN_MS = 250;
 
+/** How long the reads of one pipeline have waited for memory, which its own earlier results may hold. */
+export interface MemoryWait {
+  ms: number;
+}
+
 export interface Read {
   readonly task: Task;
   readonly snapshot: Snapshot;
   readonly client: TaskClient;
+  readonly waited?: MemoryWait | undefined;
 }
 
 /** For a stream without temporary objects. */
 export async function readAnywhere(context: Context, read: Read): Promise<Done> {
   const result = context.pages.isDiskBusy() ? null : await context.inPlace.attempt(read.task, read.snapshot);
   if (result !== null) return { result, thread: null };
-  const deadline = context.gate.deadline();
   const done = await readInWorker(context, read);
   if (done !== null) return done;
+  const { clock } = context.replica;
+  const { waited = { ms: 0 } } = read;
+  const deadline = context.gate.deadline() - waited.ms;
+  const since = clock.now();
+  if (since >= deadline) throw busy(MEMORY_IS_TAKEN);
   // One at a time, or each would again take a part of what the others need.
   const again = (): Promise<Done> => readAgain(context, read, deadline);
   const turn = context.readsWithoutMemory.then(again);
   context.readsWithoutMemory = Promise.allSettled([turn]).then(() => null);
-  return turn;
+  return turn.finally(() => {
+    waited.ms += clock.now() - since;
+  });
 }
 
 /** Resolves with null if other answers have the memory. */
@@ -44,9 +56,10 @@ async function readInWorker(context: Context, read: Read): Promise<Done | null> 
 
 async function readAgain(context: Context, read: Read, deadline: number): Promise<Done> {
   const { replica } = context;
-  while (replica.clock.now() < deadline && !read.client.isGone) {
+  while (!read.client.isGone) {
     const done = await readInWorker(context, read);
     if (done !== null) return done;
+    if (replica.clock.now() >= deadline) break;
     await pause(replica, AGAIN_MS);
   }
   throw busy(MEMORY_IS_TAKEN);

@@ -18,7 +18,7 @@ import { FatalTask, type Thread } from "../threads/thread.js";
 import { Attempt } from "./attempt.js";
 import type { Context } from "./context.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
-import { readAnywhere, readOn } from "./reading.js";
+import { type MemoryWait, readAnywhere, readOn } from "./reading.js";
 import {
   endsTransaction,
   foreignKeysSetBy,
@@ -88,6 +88,8 @@ export class Session {
   /** The latest statement began during this exclusive work. It is null if there was none. */
   #begunDuring: symbol | null = null;
   #releaseMemory: (() => void) | null = null;
+  /** Without pipelines, each statement may wait for the whole time. */
+  #waited: MemoryWait | undefined;
   /** They travel with each task and come back with its result, so the next task can use another connection. */
   values: StreamValues;
   /** This counts the session's tasks that have committed something. */
@@ -129,6 +131,10 @@ export class Session {
 
   get hasTemporaryObjects(): boolean {
     return this.#home !== null;
+  }
+
+  beginPipeline(): void {
+    this.#waited = { ms: 0 };
   }
 
   /** Runs the first statement, and as many of the next as can travel with it. Only the last outcome can be an error. */
@@ -349,7 +355,12 @@ export class Session {
     const context = this.#context;
     const pinned = this.#transaction?.kind === "readOnly" ? this.#transaction.snapshot : null;
     const onlyReads = task.mode === "readOnly" || (task.form !== "whole" && this.#home === null);
-    const read = { task, snapshot: pinned ?? (await this.#pin(onlyReads)), client: this };
+    const read = {
+      task,
+      snapshot: pinned ?? (await this.#pin(onlyReads)),
+      client: this,
+      waited: this.#waited,
+    };
     try {
       if (!context.replica.isTimeReady) await context.untilTimeIsReady();
       const done = await (this.#home !== null || createsTemporary

@@ -37,6 +37,7 @@ class SharedStream extends OwnStream {
   }
 
   override beginPipeline(): void {
+    this.session.beginPipeline();
     this.#isGuest = this.#onRequest(this);
   }
 

@@ -53,7 +53,7 @@ export interface Sqlite3Database extends Sqlite3Queries<[sql: string]> {
   serialize(work?: () => void): this;
   parallelize(work?: () => void): this;
   wait(callback?: () => void): this;
-  /** Takes only `busyTimeout`, and ignores it: the database's `busyTimeoutMs` applies. */
+  /** Takes only `busyTimeout`: how long a write with a read behind it waits for a silent transaction. */
   configure(option: string, value: number): this;
   interrupt(): this;
   close(callback?: (error: Sqlite3Error | null) => void): this;

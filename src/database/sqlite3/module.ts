@@ -119,8 +119,9 @@ class Database extends EventEmitter implements Sqlite3Database {
     return this;
   }
 
-  configure(option: string): this {
+  configure(option: string, value: number): this {
     if (option !== "busyTimeout") throw new TypeError(`database.sqlite3 cannot configure ${option}`);
+    if (typeof value === "number" && !Number.isNaN(value)) this.#calls.connection.setPatience(value);
     return this;
   }
 

@@ -72,6 +72,7 @@ export class ThreadPool {
   release(thread: Thread): void {
     thread.users -= 1;
     endIfBloated(thread);
+    if (thread.users === 0) thread.setMemoryAside();
     if (this.#waiting.length > 0) this.#serveReads();
   }
 

@@ -102,10 +102,18 @@ export class Thread {
     this.tell({ kind: "drop", stream });
   }
 
+  /** Call this when it has no users, because it may stay for good. */
+  setMemoryAside(): void {
+    if (this.isAlive && this.#calls.length === 0) this.#context.memory.setAside(this.#signals.memory);
+  }
+
   /** Its requests fail with `error`, and so do later ones. */
   end(error = busy("the thread that had this connection has ended, and nothing was written")): Promise<void> {
     const { memory } = this.#signals;
-    this.#ended ??= { error, done: this.#port.terminate().then(() => memory.giveBack(memory.bytes)) };
+    this.#ended ??= {
+      error,
+      done: this.#port.terminate().then(() => this.#context.memory.closeAccount(memory)),
+    };
     this.#context.clock.cancel(this.#timer);
     for (const call of this.#calls.splice(0)) call.reject(error);
     return this.#ended.done;
@@ -139,7 +147,7 @@ export class Thread {
     this.#postNext();
   }
 
-  /** What stays in the worker's account is freed only by its end. */
+  /** What stays in the worker's account is what SQLite has grown by. */
   #takeOverMemory({ clients }: Call, reply: Reply): void {
     const { memory } = this.#signals;
     const ran = reply.kind === "ran" ? reply : null;
@@ -148,7 +156,9 @@ export class Thread {
       clients[i]!.holdMemory?.(bytes);
       memory.giveBack(bytes);
     }
-    this.isBloated = ran?.isBloated === true || memory.bytes > IDLE_SHARE * this.#context.memory.totalBytes;
+    this.isBloated =
+      ran?.isBloated === true ||
+      memory.bytes + memory.asideBytes > IDLE_SHARE * this.#context.memory.totalBytes;
   }
 
   #onDeath(cause: unknown): void {

@@ -22,6 +22,9 @@ const Tag = { end: 0, null: 1, integer: 2, float: 3, text: 4, blob: 5 } as const
 const NUMBER_BYTES = 9;
 const HEAD_BYTES = 5;
 const CHUNK_BYTES = 128 << 10;
+const PAGE_BYTES = 4096;
+/** Room for the short values beside a long one. */
+const SPARE_BYTES = 256;
 /** Longer texts are decoded by their reader, who can do that in parts. */
 const SHORT_BYTES = 1024;
 
@@ -37,6 +40,7 @@ export class RowPacker {
   #bytes = new Uint8Array(0);
   #view = new DataView(this.#bytes.buffer);
   #at = 0;
+  #allocatedBytes = 0;
 
   constructor(beforeAllocating: (bytes: number) => void) {
     this.#beforeAllocating = beforeAllocating;
@@ -57,11 +61,18 @@ export class RowPacker {
     } else this.#begin(Tag.null, 1);
   }
 
+  /** Chunks grow with the result, and fit a whole number of such values, so that little stays empty. */
+  #chunkSizeFor(length: number): number {
+    const count = Math.max(1, Math.floor(Math.min(CHUNK_BYTES, this.#allocatedBytes / 4) / length));
+    return PAGE_BYTES * Math.ceil((count * length + SPARE_BYTES) / PAGE_BYTES);
+  }
+
   /** Returns where the value begins in the last chunk. */
   #begin(tag: number, length: number): number {
     if (this.#at + length > this.#bytes.length) {
-      const size = Math.ceil(length / CHUNK_BYTES) * CHUNK_BYTES;
+      const size = this.#chunkSizeFor(length);
       this.#beforeAllocating(size);
+      this.#allocatedBytes += size;
       const chunk = new Resizable(size, { maxByteLength: size });
       this.chunks.push(chunk);
       this.#bytes = new Uint8Array(chunk);
