@@ -12,7 +12,7 @@ import { memberIdOf } from "../../src/server/etcd/calls/member-id.js";
 import { type EtcdServer, type ServerOptions, startEtcdServer } from "../../src/server/etcd/server.js";
 import type { KvMachine } from "../../src/server/kv/machine.js";
 import { Member, type MemberPlan } from "../../src/server/member/member.js";
-import { Dice } from "../../verify/server/world/dice.js";
+import { Dice } from "../../verify/dice.js";
 import type { Machine } from "../../verify/server/world/machine.js";
 import { RunLog } from "../../verify/server/world/run-log.js";
 import { drawSettings } from "../../verify/server/world/settings.js";
@@ -55,6 +55,10 @@ export interface Running {
 class PlainDice extends Dice {
   static #made = 0;
   override readonly hex = new Dice(++PlainDice.#made).hex;
+
+  override fork(): Dice {
+    return this;
+  }
 
   override next(): number {
     return 0.5;

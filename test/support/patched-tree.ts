@@ -18,6 +18,8 @@ export interface PatchedTree {
   readonly directory: string;
   /** Its `synod`, to be run by Node.js. */
   readonly program: string;
+  /** Undoes the edits so far, and makes these. */
+  replaceEdits(edits: readonly Edit[]): void;
   remove(): void;
 }
 
@@ -30,6 +32,21 @@ const compiledOf = (root: string, { file }: Edit): string => join(root, "dist", 
 export function patchedTree(edits: readonly Edit[], parent = tmpdir()): PatchedTree {
   const directory = mkdtempSync(join(parent, "synod-patched-"));
   const remove = (): void => rmSync(directory, { recursive: true, force: true });
+  const originals = new Map<string, string>();
+  const replaceEdits = (next: readonly Edit[]): void => {
+    for (const [path, text] of originals) writeFileSync(path, text);
+    originals.clear();
+    for (const edit of next) {
+      const path = compiledOf(directory, edit);
+      const text = readFileSync(path, "utf8");
+      if (!originals.has(path)) originals.set(path, text);
+      const pieces = text.split(edit.find);
+      if (pieces.length !== 2) {
+        throw new Error(`${edit.file}: "${edit.find}" is there ${pieces.length - 1} times, must be once`);
+      }
+      writeFileSync(path, pieces.join(edit.replace));
+    }
+  };
   try {
     for (const part of ["dist", "package.json"]) {
       cpSync(join(ROOT, part), join(directory, part), {
@@ -39,19 +56,12 @@ export function patchedTree(edits: readonly Edit[], parent = tmpdir()): PatchedT
     }
     // The sources in verify/ include the C of the lossy disk.
     for (const part of ["node_modules", "verify"]) symlinkSync(join(ROOT, part), join(directory, part));
-    for (const edit of edits) {
-      const path = compiledOf(directory, edit);
-      const pieces = readFileSync(path, "utf8").split(edit.find);
-      if (pieces.length !== 2) {
-        throw new Error(`${edit.file}: "${edit.find}" is there ${pieces.length - 1} times, must be once`);
-      }
-      writeFileSync(path, pieces.join(edit.replace));
-    }
+    replaceEdits(edits);
   } catch (error) {
     remove();
     throw error;
   }
-  return { directory, program: join(directory, "dist/src/cli/main.js"), remove };
+  return { directory, program: join(directory, "dist/src/cli/main.js"), replaceEdits, remove };
 }
 
 /** How often the text of `edit` occurs in the compiled tree. */

@@ -4,7 +4,7 @@
 import type { Clock } from "../../src/base/clock.js";
 import type { BackupMedium } from "../../src/library/node/backup/medium.js";
 import type { BackupPlan } from "../../src/library/node/backup/plan.js";
-import { Dice } from "../server/world/dice.js";
+import { type Dice, streamOf } from "../dice.js";
 import { drawPlan, operateCarelessly } from "./careless-operator.js";
 import { Past } from "./past.js";
 import type { Subject } from "./rewinds.js";
@@ -23,7 +23,7 @@ export class ArchiveCheck {
 
   constructor(seed: number) {
     this.#seed = seed;
-    this.#dice = new Dice(seed + 2 ** 31);
+    this.#dice = streamOf(seed, "archive");
     this.store = new SimStore(this.#dice);
     this.isOn = this.#dice.chance(0.6);
     this.plan = drawPlan(this.#dice, [4000, 30_000]);

@@ -19,7 +19,7 @@ import { VirtualHost } from "../../src/testing/virtual/host.js";
 import type { Wire } from "../../src/testing/virtual/network.js";
 import { SimNetwork, UNWATCHED } from "../../src/testing/virtual/network.js";
 import { ProcessLife } from "../../src/testing/virtual/process-life.js";
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 import type { Machine } from "./past.js";
 import { digestOfMachine, Past } from "./past.js";
 import type { RewoundState, Subject } from "./rewinds.js";

@@ -17,7 +17,7 @@ import { replayRoute } from "../../src/library/node/rewind/replaying.js";
 import type { Route } from "../../src/library/node/rewind/route.js";
 import { OutOfReach } from "../../src/library/node/rewind/route.js";
 import { spansOf } from "../../src/library/node/rewind/spans.js";
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 import type { Machine } from "./past.js";
 import { digestOfMachine } from "./past.js";
 import type { Files } from "./store.js";

@@ -10,7 +10,7 @@ import { NameTaken } from "../../src/library/node/backup/local-files.js";
 import type { BackupMedium } from "../../src/library/node/backup/medium.js";
 import { parseBackupName } from "../../src/library/node/backup/names.js";
 import { StoreError } from "../../src/library/node/s3/store-error.js";
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 import type { Past } from "./past.js";
 import type { ArchiveSituation } from "./situations.js";
 

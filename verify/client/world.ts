@@ -1,6 +1,7 @@
 // The cluster of one run, what it has really done, and the situations that the run has reached.
+
+import { Dice } from "../dice.js";
 import { Truth } from "../server/checks/truth.js";
-import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
 import { drawSettings, type Settings } from "../server/world/settings.js";
 import { Site } from "../server/world/site.js";

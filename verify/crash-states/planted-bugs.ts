@@ -1,5 +1,5 @@
 // Bugs to plant: mistakes of a log, a directory or a snapshot in its syncs and names, each of them alone.
-import type { Mutant } from "../mutants/mutant.js";
+import type { Bug } from "../mutants/mutant.js";
 
 const IDENTITY = "src/library/wal/identity.ts";
 const PROMISES = "src/library/wal/promise-file.ts";
@@ -7,7 +7,7 @@ const SEGMENTS = "src/library/wal/segment-files.ts";
 const SNAPSHOTS = "src/library/replica/snapshots/files.ts";
 const WAL = "src/library/wal/wal.ts";
 
-export const PLANTED_BUGS: readonly Mutant[] = [
+export const PLANTED_BUGS: readonly Bug[] = [
   {
     name: "M21",
     what: "segments are removed before the copies of the promise say that the log begins later",

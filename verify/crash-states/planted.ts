@@ -2,7 +2,7 @@
 // sure that it passes without a bug.
 import { spawn } from "node:child_process";
 import { join } from "node:path";
-import type { Mutant } from "../mutants/mutant.js";
+import type { Bug } from "../mutants/mutant.js";
 import { plant } from "../mutants/plant.js";
 import type { CampaignOptions } from "./campaign.js";
 import { PLANTED_BUGS } from "./planted-bugs.js";
@@ -15,7 +15,7 @@ export interface PlantedVerdict {
 }
 
 /** Runs the enumeration with the bug, on one thread. */
-export async function tryBug(bug: Mutant, { states, seed }: CampaignOptions): Promise<PlantedVerdict> {
+export async function tryBug(bug: Bug, { states, seed }: CampaignOptions): Promise<PlantedVerdict> {
   const begun = performance.now();
   const planted = plant(bug);
   try {
@@ -50,7 +50,7 @@ const SHOWN = 170;
 /** Some bugs show only if a life ends at one particular step, which may take several seeds. */
 const SEEDS = 4;
 
-async function tryBugOften(bug: Mutant, options: CampaignOptions): Promise<PlantedVerdict> {
+async function tryBugOften(bug: Bug, options: CampaignOptions): Promise<PlantedVerdict> {
   let seconds = 0;
   for (let more = 0; ; more += 1) {
     const verdict = await tryBug(bug, { ...options, seed: options.seed + more });

@@ -5,8 +5,8 @@ import { BLOCK_BYTES } from "../../src/database/pages/blocks.js";
 import type { Entry } from "../../src/database/pages/changes/entry.js";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { FOLDER } from "../../test/support/page-disk.js";
+import type { Dice } from "../dice.js";
 import { injects } from "../search/current-run.js";
-import type { Dice } from "../server/world/dice.js";
 
 export const FAULT_SITUATIONS = [
   "a power failure tears the file",

@@ -1,7 +1,7 @@
 // Sizes with which a file of a few blocks already spills, travels in pieces and pauses execution.
 import { BLOCK_BYTES } from "../../src/database/pages/blocks.js";
 import type { PageSizes } from "../../src/database/pages/sizes.js";
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 
 export function tinySizes(dice: Dice): PageSizes {
   const saveBytes = dice.pick([2, 8, 32]) * BLOCK_BYTES;

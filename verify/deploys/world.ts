@@ -2,8 +2,8 @@
 import { isDeepStrictEqual } from "node:util";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { EPOCH } from "../../src/testing/virtual/process-life.js";
+import { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
-import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
 import { drawSettings, nameOf } from "../server/world/settings.js";
 import { Site } from "../server/world/site.js";

@@ -1,7 +1,7 @@
 // Wrong readings of the rules that the grids test, each with a combination that must reveal it.
-import type { Mutant } from "../mutants/mutant.js";
+import type { Bug } from "../mutants/mutant.js";
 
-interface PlantedBug extends Mutant {
+interface PlantedBug extends Bug {
   /** As an argument for `npm run sim -- grid --replay`. */
   readonly shownBy: string;
 }

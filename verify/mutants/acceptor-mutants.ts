@@ -10,6 +10,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "out.sendAfterSync([from], part)",
     replace: "out.send([from], part)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M2",
@@ -17,6 +18,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "out.sendAfterSync([from], { kind",
     replace: "out.send([from], { kind",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M7",
@@ -24,6 +26,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor.ts",
     find: "if (range.to < Math.max(from, first) || range.from > to)",
     replace: "if (range.from > 0)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M12",
@@ -31,6 +34,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor-rules.ts",
     find: "return ballot !== NO_BALLOT && ballot >= promised;",
     replace: "return ballot !== NO_BALLOT;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M18",
@@ -45,6 +49,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
         replace: "if (vote.slot <= upTo)",
       },
     ],
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M19",
@@ -52,6 +57,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/learner.ts",
     find: "const slot = this.chosenUpTo + 1;",
     replace: "const slot = this.above.size > 2 ? Math.min(...this.above.keys()) : this.chosenUpTo + 1;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F1",
@@ -59,6 +65,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "if (p.learner.isChosen(slot))",
     replace: "if (false)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F2",
@@ -66,6 +73,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/learning.ts",
     find: "stopLeading(p, now, true);",
     replace: "p.proposer.remove(proposal);",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F4",
@@ -80,6 +88,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
         replace: '=== "leading"',
       },
     ],
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F20",
@@ -87,6 +96,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "const upTo = p.contiguousAt(m.ballot);",
     replace: "const upTo = m.firstSlot + m.values.length - 1;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F30",
@@ -103,5 +113,6 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
           "if (p.learner.isChosen(slot) || p.acceptor.votes.get(slot)?.ballot === m.ballot)\n            slots.push(slot);",
       },
     ],
+    caughtBy: { search: "walks", check: "" },
   },
 ];

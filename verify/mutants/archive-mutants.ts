@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.js";
 
 const LIBRARY = "src/library";
 
-const BUGS: readonly Mutant[] = [
+export const ARCHIVE_MUTANTS: readonly Mutant[] = [
   {
     name: "archive gap",
     what: "a chain skips a missing piece",
@@ -11,6 +11,7 @@ const BUGS: readonly Mutant[] = [
     find: "isFirst(piece) ? undefined :",
     replace:
       "isFirst(piece) ? undefined : pieces.findLast((each) => each.backup === piece.backup && each.slot < piece.after && !pieces.some(({ id }) => id === piece.parent)) ??",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive short latest",
@@ -18,6 +19,7 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/node/rewind/archive-route.ts`,
     find: "archive.pieces.some(isLater)",
     replace: "false",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive twice",
@@ -25,6 +27,7 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/node/rewind/replaying.ts`,
     find: "return meta;",
     replace: "return { ...meta, sessions: new Sessions() };",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive restored",
@@ -39,6 +42,7 @@ const BUGS: readonly Mutant[] = [
         replace: "end.slot <= log.end.slot",
       },
     ],
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive other past",
@@ -46,6 +50,7 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/node/backup/archive/chain-writer.ts`,
     find: "await log.hasPassed(end)",
     replace: "end.slot <= log.end.slot",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive cleans needed",
@@ -53,6 +58,7 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/node/backup/archive/cleaning.ts`,
     find: "(await from.list()).filter",
     replace: "(await from.list()).slice(-1).filter",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive not held",
@@ -60,6 +66,7 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/replica/state/executed-log.ts`,
     find: "slot <= this.#heldAfter ||",
     replace: "true ||",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive early time",
@@ -67,6 +74,7 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/replica/state/executed-log.ts`,
     find: "time: this.wallNow() + 1",
     replace: "time: this.end?.time ?? this.wallNow()",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive unverified",
@@ -74,6 +82,7 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/node/backup/archive/chain-writer.ts`,
     find: "(await readIntactPiece(place.pieces, named)) === null",
     replace: "false",
+    caughtBy: { search: "archive", check: "" },
   },
   {
     name: "archive any history",
@@ -81,7 +90,6 @@ const BUGS: readonly Mutant[] = [
     file: `${LIBRARY}/node/rewind/archive-route.ts`,
     find: "other !== stop.chain &&",
     replace: "false &&",
+    caughtBy: { search: "archive", check: "" },
   },
 ];
-
-export const ARCHIVE_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({ ...bug, search: "archive" }));

@@ -3,13 +3,14 @@ import type { Mutant } from "./mutant.js";
 
 const AUTHORIZE = "src/server/kv/requests/authorize.ts";
 
-const BUGS: readonly Mutant[] = [
+export const AUTH_MUTANTS: readonly Mutant[] = [
   {
     name: "CVE-2026-33413",
     what: "anyone may list the members",
     file: "src/server/etcd/calls/rules.ts",
     find: 'MemberList": STATUS',
     replace: 'MemberList": OPEN',
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "CVE-2026-33343",
@@ -17,6 +18,7 @@ const BUGS: readonly Mutant[] = [
     file: AUTHORIZE,
     find: "addTxn(needs, requestTxn);",
     replace: ";",
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "CVE-2026-73499",
@@ -24,6 +26,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-stream.ts",
     find: 'right: "read", bounds }',
     replace: 'right: "read", bounds: { ...bounds, isSingle: bounds.end === null } }',
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "CVE-2018-16886",
@@ -43,6 +46,7 @@ const BUGS: readonly Mutant[] = [
         replace: "gateway.serve(Object.assign(exchange, { client }))",
       },
     ],
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "CVE-2023-32082",
@@ -50,6 +54,7 @@ const BUGS: readonly Mutant[] = [
     file: AUTHORIZE,
     find: "return request.keys ?",
     replace: "return false ?",
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "CVE-2021-28235",
@@ -57,6 +62,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/listener/gateway.ts",
     find: 'name === "password"',
     replace: "false",
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "GHSA-528j-9r78-wffx",
@@ -64,6 +70,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/services/auth-service.ts",
     find: "user: request.name, hash, noPassword",
     replace: "user: request.name, role: request.password, hash, noPassword",
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "revoked watch",
@@ -71,6 +78,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/calls/open-stream.ts",
     find: "this.onRightsChanged?.(before);",
     replace: ";",
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "old token",
@@ -78,6 +86,7 @@ const BUGS: readonly Mutant[] = [
     file: AUTHORIZE,
     find: "rights.user.since > caller.revision",
     replace: "false",
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
   {
     name: "foreign session",
@@ -85,10 +94,6 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/kv/state/client-sessions.ts",
     find: "user !== session.owner",
     replace: "false",
+    caughtBy: { tests: "test/server/auth/weaknesses.test.ts" },
   },
 ];
-
-export const AUTH_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  tests: "test/server/auth/weaknesses.test.ts",
-}));

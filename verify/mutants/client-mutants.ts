@@ -5,13 +5,14 @@ const CALLS = "src/client/calls/calls.ts";
 const SESSIONS = "src/client/calls/write-session.ts";
 const LEASES = "src/client/coordination/leases.ts";
 
-const BUGS: readonly Mutant[] = [
+export const CLIENT_MUTANTS: readonly Mutant[] = [
   {
     name: "client unnumbered",
     what: "a write is repeated without its session and number",
     file: CALLS,
     find: "{ ...metadata, ...write?.metadata }",
     replace: "metadata",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client new session",
@@ -19,6 +20,7 @@ const BUGS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (write.isCutOff)",
     replace: "if (write.isCutOff && !(error instanceof SessionClosed))",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client certain",
@@ -26,6 +28,7 @@ const BUGS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (write.isCutOff)",
     replace: "if (write.isCutOff && !(error instanceof Unavailable))",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client deadline",
@@ -33,6 +36,7 @@ const BUGS: readonly Mutant[] = [
     file: CALLS,
     find: "Math.min(attemptMs, leftMs)",
     replace: "attemptMs",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client stale read",
@@ -40,6 +44,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/client/store/remote-store.ts",
     find: "{ ...request, serializable }",
     replace: "{ ...request, serializable: true }",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client watch gap",
@@ -47,6 +52,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/client/store/event-queue.ts",
     find: "startRevision: this.#nextRevision,",
     replace: "startRevision: 0,",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client watch login",
@@ -54,6 +60,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/client/store/watch-stream.ts",
     find: "return stream.logOut();",
     replace: "return false;",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client lease time",
@@ -61,6 +68,7 @@ const BUGS: readonly Mutant[] = [
     file: LEASES,
     find: "clock.at(this.#endsAt,",
     replace: "clock.at(this.#endsAt + ttlMs,",
+    caughtBy: { search: "client", check: "" },
   },
   {
     name: "client spares",
@@ -68,10 +76,6 @@ const BUGS: readonly Mutant[] = [
     file: "src/client/connection/connections.ts",
     find: "this.#spareTimer !== null || this.#isClosed",
     replace: "this.#spareTimer !== null",
+    caughtBy: { search: "client", check: "" },
   },
 ];
-
-export const CLIENT_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  search: "client",
-}));

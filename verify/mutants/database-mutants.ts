@@ -5,13 +5,14 @@ const STATE = "src/sqlite/create-database/machine/database-state.ts";
 const SESSIONS = "src/sqlite/create-database/sessions";
 const WRITERS = "src/sqlite/shared/writers";
 
-const BUGS: readonly Mutant[] = [
+export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: "database rerun not compared",
     what: "a transaction goes on from another state without comparing its results",
     file: `${SESSIONS}/transaction.ts`,
     find: "!== fingerprint)",
     replace: "=== null)",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database reads not rerun",
@@ -19,6 +20,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/transaction.ts`,
     find: "isSameState ? this.#logged : this.#all",
     replace: "this.#logged",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database trial in digest",
@@ -26,6 +28,7 @@ const BUGS: readonly Mutant[] = [
     file: STATE,
     find: "sum: rows.state.sum,",
     replace: "get sum() { return rows.state.sum; },",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database trial in schema",
@@ -33,6 +36,7 @@ const BUGS: readonly Mutant[] = [
     file: STATE,
     find: "if (this.#schemaChanges > schemaChanges)",
     replace: "if (false)",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database trial in rowid",
@@ -40,6 +44,7 @@ const BUGS: readonly Mutant[] = [
     file: STATE,
     find: "this.file.last.reset(rowid);",
     replace: "",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database trial saved",
@@ -48,6 +53,7 @@ const BUGS: readonly Mutant[] = [
     find: "commit(held, beforeWriting) {",
     replace:
       "commit(held, beforeWriting) { if (this.#trial) this.file.rows.state.sum = this.#trial.mark.sum; this.#trial = null;",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database trial read",
@@ -55,6 +61,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/batch.ts`,
     find: "state.endTrial();",
     replace: "",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database stale begin",
@@ -62,6 +69,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/open-transaction.ts`,
     find: "await sessions.access.catchUp();",
     replace: "",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database stale turn",
@@ -69,6 +77,7 @@ const BUGS: readonly Mutant[] = [
     file: `${WRITERS}/write-gate.ts`,
     find: "mark > this.#freshMark",
     replace: "false",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database stale failure",
@@ -76,6 +85,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/writers.ts`,
     find: "async #isLatest(base) {",
     replace: "async #isLatest(base) { return true;",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database commit twice",
@@ -83,6 +93,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/committer.ts`,
     find: "this.#access.replica.propose(bytes)",
     replace: "this.#access.replica.propose(bytes).catch(() => false)",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database base ignored",
@@ -90,6 +101,7 @@ const BUGS: readonly Mutant[] = [
     file: STATE,
     find: "if (entry.base !== this.commits)",
     replace: "if (false)",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database failure forgotten",
@@ -97,6 +109,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/open-transaction.ts`,
     find: "throw this.#failure;",
     replace: "this.#failure = null;",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database turn not fenced",
@@ -104,6 +117,7 @@ const BUGS: readonly Mutant[] = [
     file: `${WRITERS}/write-gate.ts`,
     find: "entry.base !== exclusion.expected",
     replace: "false",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database no grace",
@@ -111,6 +125,7 @@ const BUGS: readonly Mutant[] = [
     file: `${WRITERS}/lock-keeper.ts`,
     find: "clock.now() + GRACE_MS",
     replace: "0",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database begin dropped",
@@ -118,6 +133,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/sqlite/shared/hrana/stream.ts",
     find: "this.#refuseUnfinished(results);",
     replace: ";",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database lost transaction resumed",
@@ -125,6 +141,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/sqlite/shared/hrana/service.ts",
     find: ": stateIn(baton)",
     replace: ": stateIn(baton) ?? undefined",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database gone client served",
@@ -132,6 +149,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/session.ts`,
     find: "this.#sessions.writers.dropGone();",
     replace: "",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database reservation ignored",
@@ -139,6 +157,7 @@ const BUGS: readonly Mutant[] = [
     file: `${WRITERS}/lock-keeper.ts`,
     find: "owner === 0 ?",
     replace: "true ?",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database room not asked",
@@ -146,6 +165,7 @@ const BUGS: readonly Mutant[] = [
     file: `${SESSIONS}/committer.ts`,
     find: "roomBytes > 0",
     replace: "false",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database dropped key unchecked",
@@ -153,6 +173,7 @@ const BUGS: readonly Mutant[] = [
     file: STATE,
     find: "mayHaveDroppedKey ||",
     replace: "",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database old violations kept",
@@ -160,6 +181,7 @@ const BUGS: readonly Mutant[] = [
     file: STATE,
     find: "file.keys.forgetViolations()",
     replace: "null",
+    caughtBy: { search: "sessions", check: "" },
   },
   {
     name: "database half an entry",
@@ -167,11 +189,6 @@ const BUGS: readonly Mutant[] = [
     file: STATE,
     find: "if (difference === null)",
     replace: "if (true)",
+    caughtBy: { search: "sessions", check: "" },
   },
 ];
-
-export const DATABASE_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  search: "sessions",
-  needsSqlite: true,
-}));

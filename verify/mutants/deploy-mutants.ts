@@ -3,13 +3,14 @@ import type { Mutant } from "./mutant.js";
 
 const CLOCK = "src/library/replica/time/cluster-clock.ts";
 
-const BUGS: readonly Mutant[] = [
+export const DEPLOY_MUTANTS: readonly Mutant[] = [
   {
     name: "C1 at rest",
     what: "the last slot before a pause gets no digest",
     file: "src/library/replica/state/digesting.ts",
     find: "if (slot <= this.#lastSlot || !this.#isComparable)",
     replace: "if (true)",
+    caughtBy: { search: "deploys", check: "" },
   },
   {
     name: "C2 unchecked",
@@ -17,6 +18,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/startup/replay.ts",
     find: "if (await executor.differsFrom(before, pause))",
     replace: "if (false)",
+    caughtBy: { search: "deploys", check: "" },
   },
   {
     name: "C2 behind",
@@ -24,6 +26,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/health/known-past.ts",
     find: "if (slot > this.#missedUpTo)",
     replace: "if (true)",
+    caughtBy: { search: "deploys", check: "" },
   },
   {
     name: "C2 saved",
@@ -31,6 +34,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/state/committer.ts",
     find: "if (!isWell || this.#isSuspended ||",
     replace: "if (!isWell ||",
+    caughtBy: { search: "deploys", check: "" },
   },
   {
     name: "C3 old digests",
@@ -38,6 +42,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/paxos/steps/diverging.ts",
     find: "p.digests.forgetAll();",
     replace: "",
+    caughtBy: { search: "deploys", check: "" },
   },
   {
     name: "T1 own clock",
@@ -45,6 +50,7 @@ const BUGS: readonly Mutant[] = [
     file: CLOCK,
     find: "return wall + this.#correctionMs;",
     replace: "return wall;",
+    caughtBy: { search: "deploys", check: "" },
   },
   {
     name: "T1 later",
@@ -52,6 +58,7 @@ const BUGS: readonly Mutant[] = [
     file: CLOCK,
     find: "clocks[Math.floor((clocks.length - 1) / 2)]",
     replace: "clocks[Math.floor(clocks.length / 2)]",
+    caughtBy: { search: "deploys", check: "" },
   },
   {
     name: "T1 unconfirmed",
@@ -59,10 +66,6 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/time/timekeeper.ts",
     find: "return this.#clock.isKnown && !this.#hasTimeOfBadBackup;",
     replace: "return !this.#hasTimeOfBadBackup;",
+    caughtBy: { search: "deploys", check: "" },
   },
 ];
-
-export const DEPLOY_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  search: "deploys",
-}));

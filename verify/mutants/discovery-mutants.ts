@@ -8,13 +8,14 @@ const NETWORK = "src/library/replica/discovery/discovering-network.ts";
 const HANDOVER = "src/library/replica/members/vote-handover.ts";
 const GOALS = "src/library/replica/members/goals.ts";
 
-const BUGS: readonly Mutant[] = [
+export const DISCOVERY_MUTANTS: readonly Mutant[] = [
   {
     name: "G5 silent",
     what: "a cluster is formed although a listed address has not answered",
     file: FOUNDING,
     find: "if (silence !== null)",
     replace: "if (false)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G5 majority",
@@ -22,6 +23,7 @@ const BUGS: readonly Mutant[] = [
     file: FOUNDING,
     find: "if (all.length < size)",
     replace: "if (2 * all.length <= size)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G5 forgets",
@@ -29,6 +31,7 @@ const BUGS: readonly Mutant[] = [
     file: CLIENT,
     find: "if (running.length > 0)",
     replace: "if (false)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G6 alone",
@@ -36,6 +39,7 @@ const BUGS: readonly Mutant[] = [
     file: FOUNDING,
     find: 'if (those("missing").length > 0)',
     replace: "if (false)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G6 lost",
@@ -43,6 +47,7 @@ const BUGS: readonly Mutant[] = [
     file: FOUNDING,
     find: "if (card === undefined && cards.some((one) => one.name === name))",
     replace: "if (false)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G6 forgotten",
@@ -50,6 +55,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/startup/identify.ts",
     find: "return directory;",
     replace: "return { ...directory, identity: { ...directory.identity, genesisCrc: 0 } };",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G7 address",
@@ -57,6 +63,7 @@ const BUGS: readonly Mutant[] = [
     file: GOALS,
     find: "staying.filter((member) => member.name === name)",
     replace: "staying.filter((member) => member.name === name || member.address === address)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G7 added",
@@ -64,6 +71,7 @@ const BUGS: readonly Mutant[] = [
     file: GOALS,
     find: "...(old === undefined ? {} : { replaces: old.id }),",
     replace: "",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G8 moved",
@@ -71,6 +79,7 @@ const BUGS: readonly Mutant[] = [
     file: NETWORK,
     find: "this.#found.set(replica, address);",
     replace: ";",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G8 size",
@@ -78,6 +87,7 @@ const BUGS: readonly Mutant[] = [
     file: HANDOVER,
     find: "voters.length > policy.size",
     replace: "true",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G9 absent",
@@ -85,6 +95,7 @@ const BUGS: readonly Mutant[] = [
     file: HANDOVER,
     find: "surplus <= 0 ||",
     replace: "true ||",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G9 ready",
@@ -92,6 +103,7 @@ const BUGS: readonly Mutant[] = [
     file: AUTO_MEMBERSHIP,
     find: "if (!this.#isNew ||",
     replace: "if (true ||",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G9 resign",
@@ -99,6 +111,7 @@ const BUGS: readonly Mutant[] = [
     file: AUTO_MEMBERSHIP,
     find: "this.#announce(true)",
     replace: "this.#announce(false)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G10 anyone",
@@ -106,10 +119,6 @@ const BUGS: readonly Mutant[] = [
     file: NETWORK,
     find: "if (this.#trusted.get(run) === true)",
     replace: "if (true)",
+    caughtBy: { search: "server", check: "" },
   },
 ];
-
-export const DISCOVERY_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  search: "server",
-}));

@@ -13,6 +13,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "if (!p.heartbeats.isConfirmed(round, membership, p.self))",
     replace: "if (round < 0)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "R8 promise",
@@ -20,7 +21,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: " || promised > p.proposer.ballot",
     replace: "",
-    tests: FOLLOWER_READS,
+    caughtBy: { tests: FOLLOWER_READS },
   },
   {
     name: "R8 recovery",
@@ -28,6 +29,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "needsRound(id) || !hasRecovered(p)",
     replace: "needsRound(id)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "R8 pair",
@@ -35,7 +37,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "makesPhase2Quorum(membership, confirming.length)",
     replace: "true",
-    tests: FOLLOWER_READS,
+    caughtBy: { tests: FOLLOWER_READS },
   },
   {
     name: "R8 voters",
@@ -43,7 +45,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "const { membership } = p;",
     replace: "const membership = p.memberships.first;",
-    tests: FOLLOWER_READS,
+    caughtBy: { tests: FOLLOWER_READS },
   },
   {
     name: "R8 relay",
@@ -51,7 +53,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "{ ...m, hops:",
     replace: "{ ...m, promised: p.acceptor.promised, hops:",
-    tests: FOLLOWER_READS,
+    caughtBy: { tests: FOLLOWER_READS },
   },
   {
     name: "R8 relay counted",
@@ -59,7 +61,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "(isConfirmedByOrigin(p, m))",
     replace: "(isConfirmedByOrigin(p, { ...m, origin: from }))",
-    tests: FOLLOWER_READS,
+    caughtBy: { tests: FOLLOWER_READS },
   },
   {
     name: "R8 hidden votes",
@@ -67,7 +69,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "needsRound(id) || ",
     replace: "",
-    tests: FOLLOWER_READS,
+    caughtBy: { tests: FOLLOWER_READS },
   },
   {
     name: "M32",
@@ -82,6 +84,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
         replace: "return true;",
       },
     ],
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M33",
@@ -89,6 +92,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "reads.ride(p.heartbeats.round, slot, p.membership);",
     replace: "reads.ride(p.heartbeats.round - 4, slot, p.membership);",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M33 position",
@@ -96,6 +100,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "answerRead(p, request, slot, out);",
     replace: "answerRead(p, request, Math.max(0, slot - 1), out);",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M42",
@@ -103,6 +108,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "if (!election.isElectable(membership))",
     replace: "if (election.canvass === null)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M42 deaf",
@@ -117,6 +123,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
         replace: "quorumConnected: true",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M43",
@@ -124,6 +131,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/chance.ts",
     find: "return low + this.next() * (high - low);",
     replace: "return low;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F25",
@@ -131,6 +139,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "startPrepare(p, now, out, m.hadLease === true ? m.ballot : 0);",
     replace: "p.election.postpone(now, 0, 0);",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F28",
@@ -138,6 +147,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: ELECTION,
     find: "if (this.linked.has(leader))",
     replace: "if (leader > 0)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "E5 questions",
@@ -145,6 +155,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/engine/running.ts",
     find: "return this.#core.way;",
     replace: "return this.leader;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F33",
@@ -152,6 +163,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: ELECTION,
     find: "this.postpone(now, this.timeout / 25, this.timeout / 4);",
     replace: "this.postpone(now, this.timeout, 2 * this.timeout);",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F33 fresh",
@@ -159,5 +171,6 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: ELECTION,
     find: "return !this.isFresh(now, membership) && !this.hearsLeader(now);",
     replace: "return !this.hearsLeader(now);",
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

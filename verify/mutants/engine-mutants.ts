@@ -11,7 +11,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/database-file.ts",
     find: "return into.fill(IMPOSSIBLE).length;",
     replace: "",
-    tests: CONNECTION,
+    caughtBy: { tests: CONNECTION },
   },
   {
     name: "engine small stack",
@@ -19,7 +19,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/instance.ts",
     find: "this.api._emscripten_stack_restore(",
     replace: "void (",
-    tests: CONNECTION,
+    caughtBy: { tests: CONNECTION },
   },
   {
     name: "engine unwinding",
@@ -27,7 +27,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/vfs.ts",
     find: "this.#failure ??= { thrown };",
     replace: "throw thrown;",
-    tests: CONNECTION,
+    caughtBy: { tests: CONNECTION },
   },
   {
     name: "engine stale memory",
@@ -35,7 +35,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/instance.ts",
     find: "this.#memory.grow(pages);",
     replace: "this.#memory.grow(pages); if (wanted > 30e6) return true;",
-    tests: CONNECTION,
+    caughtBy: { tests: CONNECTION },
   },
   {
     name: "engine late interruption",
@@ -43,7 +43,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/connection.ts",
     find: "active.prepared?.isRunning === false",
     replace: "false",
-    tests: CONNECTION,
+    caughtBy: { tests: CONNECTION },
   },
   {
     name: "engine endless instruction",
@@ -51,7 +51,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/connection.ts",
     find: "this.#reads % READS_PER_CHECK === 0",
     replace: "false",
-    tests: CONNECTION,
+    caughtBy: { tests: CONNECTION },
   },
   {
     name: "engine attach",
@@ -59,7 +59,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/authorizer.ts",
     find: 'first === "" && situation.isStepping',
     replace: 'first === ""',
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine tuning",
@@ -67,7 +67,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/authorizer.ts",
     find: "ALLOW : IGNORE",
     replace: "ALLOW : ALLOW",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine described pragma",
@@ -75,7 +75,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/connection.ts",
     find: "this.values.set(before);",
     replace: "",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine kept ranking",
@@ -83,7 +83,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/connection.ts",
     find: "&& !this.#hasHiddenState",
     replace: "",
-    tests: CONNECTION,
+    caughtBy: { tests: CONNECTION },
   },
   {
     name: "engine failed commit",
@@ -91,7 +91,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/threads/runner.ts",
     find: "&& !isOpen ?",
     replace: "&& !isOpen && !results[0].failure ?",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine hidden write",
@@ -99,7 +99,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/threads/runner.ts",
     find: "connection.file.wasLockRefused",
     replace: "false",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine old schema",
@@ -107,7 +107,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/engine/connection.ts",
     find: "this.#schemaProbe.step();",
     replace: "",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine bloat",
@@ -115,7 +115,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/threads/thread-pool.ts",
     find: "thread.isBloated &&",
     replace: "false &&",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine half a transaction",
@@ -123,7 +123,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "= isSurprise ?",
     replace: "= false ?",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine lost schema",
@@ -131,7 +131,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/threads/connections.ts",
     find: "if (!isApplied)",
     replace: "if (false)",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine stale failure",
@@ -139,7 +139,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/sessions/writers.ts",
     find: "this.#context.position !== base.id",
     replace: "false",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine lost temporary",
@@ -147,7 +147,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "#checkHome() {",
     replace: "#checkHome() { return;",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "engine closing pragma",
@@ -155,7 +155,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "hasForeignKeys !== null",
     replace: "hasForeignKeys === false",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
   {
     name: "lasting begin forgotten",
@@ -163,7 +163,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/sessions/lasting-connection.ts",
     find: "this.session.endTransaction(outcome);",
     replace: "",
-    tests: "src/database/lasting-connections.test.ts",
+    caughtBy: { tests: "src/database/lasting-connections.test.ts" },
   },
   {
     name: "engine open rebuild",
@@ -171,6 +171,6 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "pragmas.foreign_keys === 0",
     replace: "false",
-    tests: SESSIONS,
+    caughtBy: { tests: SESSIONS },
   },
 ];

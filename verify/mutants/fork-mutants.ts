@@ -3,13 +3,14 @@ import type { Mutant } from "./mutant.js";
 
 const FORKS = "src/library/replica/peers/forks.ts";
 
-const BUGS: readonly Mutant[] = [
+export const FORK_MUTANTS: readonly Mutant[] = [
   {
     name: "G12 not compared",
     what: "members with different histories work together",
     file: FORKS,
     find: "if (Number.isFinite(first))",
     replace: "if (false)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G12 not saved",
@@ -17,6 +18,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/startup/open-directory.ts",
     find: "history: meta.history,",
     replace: "",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G12 no landmarks",
@@ -24,6 +26,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/state/history.ts",
     find: "isLandmark = true;",
     replace: "",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G12 witness",
@@ -31,6 +34,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/state/witness-state.ts",
     find: "noted: null, periods, roster, history",
     replace: "noted: null, periods, roster",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G12 leader behind",
@@ -38,6 +42,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/engine/running.ts",
     find: "if (hasValues && upTo > this.#core.chosenUpTo)",
     replace: "if (false)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G12 no majority",
@@ -45,10 +50,6 @@ const BUGS: readonly Mutant[] = [
     file: FORKS,
     find: "this.has(from) && this.#isMajority(majority)",
     replace: "this.has(from)",
+    caughtBy: { search: "server", check: "" },
   },
 ];
-
-export const FORK_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  search: "server",
-}));

@@ -8,6 +8,7 @@ const OF_LINKS: readonly Mutant[] = [
     file: "src/paxos/roles/forwarding.ts",
     find: "peer === this.handedVia",
     replace: "false",
+    caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },
   {
     name: "P7 slow learn",
@@ -15,6 +16,7 @@ const OF_LINKS: readonly Mutant[] = [
     file: "src/paxos/steps/stalls.ts",
     find: "peer === catchUp.askedLast",
     replace: "false",
+    caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },
   {
     name: "P7 slow promise",
@@ -22,6 +24,7 @@ const OF_LINKS: readonly Mutant[] = [
     file: "src/paxos/steps/following.ts",
     find: "promiseInFlightTo(p, now) === from",
     replace: "false",
+    caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },
   {
     name: "E8",
@@ -29,6 +32,7 @@ const OF_LINKS: readonly Mutant[] = [
     file: "src/library/replica/leadership/slow-peers.ts",
     find: ".filter(isFaster)",
     replace: ".slice(0, 0)",
+    caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },
   {
     name: "lag ready",
@@ -36,6 +40,7 @@ const OF_LINKS: readonly Mutant[] = [
     file: "src/library/replica/health/lag.ts",
     find: "this.#isFarBehind ? FAR_BEHIND : null",
     replace: "null",
+    caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },
 ];
 
@@ -46,6 +51,7 @@ const OF_DATABASE: readonly Mutant[] = [
     file: "src/sqlite/shared/writers/lock-keeper.ts",
     find: "this.#reservation.endFor(peer);",
     replace: "",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {
     name: "lock dead waiter",
@@ -53,6 +59,7 @@ const OF_DATABASE: readonly Mutant[] = [
     file: "src/sqlite/shared/writers/lock-keeper.ts",
     find: "this.#dismissWaiter(peer);",
     replace: "",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {
     name: "lock renewal",
@@ -60,6 +67,7 @@ const OF_DATABASE: readonly Mutant[] = [
     file: "src/sqlite/shared/writers/write-lock.ts",
     find: "void this.reserve();",
     replace: ";",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {
     name: "lock lagging holder",
@@ -67,6 +75,7 @@ const OF_DATABASE: readonly Mutant[] = [
     file: "src/sqlite/shared/writers/write-lock.ts",
     find: "|| this.#holdsOthersUp",
     replace: "",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {
     name: "fence at once",
@@ -74,6 +83,7 @@ const OF_DATABASE: readonly Mutant[] = [
     file: "src/database/pages/pages.ts",
     find: "this.unknownCommits.add();",
     replace: "",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {
     name: "fence with maxAgeMs",
@@ -81,6 +91,7 @@ const OF_DATABASE: readonly Mutant[] = [
     file: "src/database/sessions/context.ts",
     find: "&& !this.needsFence",
     replace: "",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {
     name: "fence after a restart",
@@ -88,10 +99,8 @@ const OF_DATABASE: readonly Mutant[] = [
     file: "src/database/pages/proposing/unknown-commits.ts",
     find: "#fenced = -1",
     replace: "#fenced = 0",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
 ];
 
-export const ISOLATION_MUTANTS: readonly Mutant[] = [
-  ...OF_LINKS.map((bug) => ({ ...bug, tests: "test/cluster/slow-links.test.ts" })),
-  ...OF_DATABASE.map((bug) => ({ ...bug, tests: "src/database/sick-replicas.test.ts" })),
-];
+export const ISOLATION_MUTANTS: readonly Mutant[] = [...OF_LINKS, ...OF_DATABASE];

@@ -18,6 +18,7 @@ const SIMULATED: readonly Mutant[] = [
     file: "verify/sim/world/leader-lease.ts",
     find: "1 - SKEW : 1 + SKEW",
     replace: "1 - 2 * SKEW : 1 + SKEW",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 drift",
@@ -26,6 +27,7 @@ const SIMULATED: readonly Mutant[] = [
     find: "ms * (1 - drift)",
     replace: "ms",
     also: [{ file: TERMS, find: "ms * (1 + drift)", replace: "ms" }],
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 quorum",
@@ -33,6 +35,7 @@ const SIMULATED: readonly Mutant[] = [
     file: LEASE,
     find: "makesPhase2Quorum(membership, granting)",
     replace: "makesPhase2Quorum(membership, granting + 1)",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 recovery",
@@ -40,6 +43,7 @@ const SIMULATED: readonly Mutant[] = [
     file: SERVING,
     find: " && hasRecovered(p);",
     replace: ";",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 arrival",
@@ -47,6 +51,7 @@ const SIMULATED: readonly Mutant[] = [
     file: SERVING,
     find: "p.lease.add(from, m.leaseUntil)",
     replace: "p.lease.add(from, p.lease.terms ? now + p.lease.terms.ms * (1 - p.lease.terms.drift) : 0)",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 pause",
@@ -55,6 +60,7 @@ const SIMULATED: readonly Mutant[] = [
     find: "p.heartbeats.discountPause(ms);",
     replace:
       "p.heartbeats.discountPause(ms); for (const [id, at] of p.lease.grants) p.lease.add(id, at + ms);",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 check",
@@ -62,6 +68,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PAXOS,
     find: "readByLease(p, now, outbox);",
     replace: "readByLease(p, p.before ?? now, outbox); p.before = now;",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 closed",
@@ -70,6 +77,7 @@ const SIMULATED: readonly Mutant[] = [
     find: "p.election.linkDown(event.peer, now);",
     replace:
       "p.election.linkDown(event.peer, now); if (p.grant.ballot % 65536 === event.peer) p.grant.release(p.grant.ballot);",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 restart",
@@ -77,6 +85,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PATH,
     find: "if (outbox.leaseMs !== null)",
     replace: "if (false)",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "F19 candidate",
@@ -84,6 +93,7 @@ const SIMULATED: readonly Mutant[] = [
     file: "src/paxos/steps/leadership.ts",
     find: "const isBound = p.grant.keepsOut(p.self, now);",
     replace: "const isBound = false;",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "R5",
@@ -91,6 +101,7 @@ const SIMULATED: readonly Mutant[] = [
     file: FOLLOWING,
     find: "if (m.released !== undefined)",
     replace: "if (false)",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "R7",
@@ -98,6 +109,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PATH,
     find: "if (this.#hasSlept(now))",
     replace: "if (false)",
+    caughtBy: { search: "leases", check: "" },
   },
   {
     name: "R7 granter",
@@ -105,6 +117,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PAXOS,
     find: "p.lease.giveUp();",
     replace: "p.lease.giveUp(); p.grant.release(p.grant.ballot);",
+    caughtBy: { search: "leases", check: "" },
   },
 ];
 
@@ -115,6 +128,7 @@ const SICK: readonly Mutant[] = [
     file: LEASING,
     find: "if (grant.distrusts(replicaOf(m.ballot), now))",
     replace: "if (false)",
+    caughtBy: { tests: "verify/sim/trials/sick-member.search.test.ts" },
   },
   {
     name: "R6 silence",
@@ -122,6 +136,7 @@ const SICK: readonly Mutant[] = [
     file: PAXOS,
     find: "if (!p.election.hearsLeader(now))",
     replace: "if (p.election.isSuspected)",
+    caughtBy: { tests: "verify/sim/trials/sick-member.search.test.ts" },
   },
   {
     name: "E7",
@@ -129,6 +144,7 @@ const SICK: readonly Mutant[] = [
     file: "src/library/replica/leadership/preferred-leader.ts",
     find: " * 2 ** this.#lossesOf(id)",
     replace: "",
+    caughtBy: { tests: "verify/sim/trials/sick-member.search.test.ts" },
   },
 ];
 
@@ -139,6 +155,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: SERVING,
     find: "p.lease.isHeld(now, p.membership, p.self)",
     replace: "p.lease.isHeld(now, p.memberships.first, p.self)",
+    caughtBy: { tests },
   },
   {
     name: "F19 prepare",
@@ -146,6 +163,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: FOLLOWING,
     find: "if (isBarred(p, m.ballot, now))",
     replace: "if (false)",
+    caughtBy: { tests },
   },
   {
     name: "F19 accept",
@@ -153,6 +171,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: FOLLOWING,
     find: " || isBarred(p, m.ballot, now))",
     replace: ")",
+    caughtBy: { tests },
   },
   {
     name: "F19 shorter",
@@ -160,6 +179,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: LEASING,
     find: " && grant.until <= now + ms",
     replace: "",
+    caughtBy: { tests },
   },
   {
     name: "F19 unsaved",
@@ -167,6 +187,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: LEASING,
     find: "!isSaved || ",
     replace: "",
+    caughtBy: { tests },
   },
   {
     name: "F19 released",
@@ -174,6 +195,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: FOLLOWING,
     find: "p.grant.release(m.released)",
     replace: "p.grant.release(p.grant.ballot)",
+    caughtBy: { tests },
   },
   {
     name: "F19 hidden votes",
@@ -181,6 +203,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: "src/paxos/roles/read-indexes.ts",
     find: "? NEEDS_QUORUM : 0",
     replace: "? 0 : 0",
+    caughtBy: { tests },
   },
   {
     name: "R5 silent",
@@ -188,6 +211,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: FOLLOWING,
     find: "if (waitsToVote)",
     replace: "if (false)",
+    caughtBy: { tests },
   },
   {
     name: "R6 for good",
@@ -195,6 +219,7 @@ const SCRIPTED: readonly Mutant[] = [
     file: LEASE,
     find: " && now < this.distrustedUntil",
     replace: "",
+    caughtBy: { tests },
   },
   {
     name: "R7 late",
@@ -202,19 +227,20 @@ const SCRIPTED: readonly Mutant[] = [
     file: SERVING,
     find: " && m.round > p.lease.sleptAfter",
     replace: "",
+    caughtBy: { tests },
   },
 ];
 
 export const LEADER_LEASE_MUTANTS: readonly Mutant[] = [
-  ...SIMULATED.map((mutant) => ({ ...mutant, hasLeaderLease: true })),
-  ...SICK.map((mutant) => ({ ...mutant, tests: "verify/sim/trials/sick-member.search.test.ts" })),
-  ...SCRIPTED.map((mutant) => ({ ...mutant, tests })),
+  ...SIMULATED,
+  ...SICK,
+  ...SCRIPTED,
   {
     name: "R7 set back",
     what: "after a step back of the time of day, a sleep goes unnoticed",
     file: PATH,
     find: "ahead < this.#wallAhead",
     replace: "this.#wallAhead === Infinity",
-    tests: "test/cluster/leadership.test.ts",
+    caughtBy: { tests: "test/cluster/leadership.test.ts" },
   },
 ];

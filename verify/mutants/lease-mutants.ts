@@ -11,6 +11,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: "if (!this.#expired.has(lease))",
     replace: "if (true)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F18 unconfirmed",
@@ -18,6 +19,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: 'await this.#options.replica.read({ kind: "lease", id, keys: false, caller: MEMBER });',
     replace: "",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F18",
@@ -25,6 +27,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/state/mvcc-store.ts",
     find: "if (ballot !== this.leases.begun)",
     replace: "if (ballot === 0)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F18 afresh",
@@ -32,6 +35,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: "this.#isFirst ? this.#leases.remainingMs(lease.id) : undefined",
     replace: "0",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F18 begin",
@@ -46,6 +50,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
         replace: "if (ballot < this.leases.begun)",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F18 checkpoint",
@@ -53,6 +58,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: "if (this.#checkpoints.has(lease))",
     replace: "if (false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M60 both",
@@ -60,6 +66,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: LEASES,
     find: "if (before !== undefined)",
     replace: "if (before !== undefined && id === 0n)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M60 old",
@@ -67,6 +74,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: LEASES,
     find: "if (before?.id === id)",
     replace: "if (before !== undefined && id !== 0n)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M60 none",
@@ -74,5 +82,6 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: LEASES,
     find: "if (before?.id === id)",
     replace: "if (before?.id === id || id === 0n)",
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

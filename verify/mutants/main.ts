@@ -1,200 +1,124 @@
-// `npm run mutants`: plants known bugs one at a time in scratch copies, and runs the same campaign on each. A bug is
-// caught if the campaign fails with it; without a bug it must pass. Exit status 0: all caught; 1: not all; 2: wrong
-// usage. It plants all of them, and notes in catches.txt what has caught each, as it goes.
-//   --only M10,F4    only these
-//   --changed        only those whose files have changed since they were caught, or that a full run has not reached
-//   --quick          as --changed, but for at most --budget S CPU seconds (default 240), and without notes
-//   --seeds A-B      default 1-100
-//   --walks N        random walks of the core between the seeds; default 1500
-//   --workers N      default: all cores    --limit S    CPU seconds for each bug; default 400
-//   --no-control     leaves out the simulator's campaign without a bug; other catches are still checked
-
+// `npm run mutants`: plants known bugs one at a time in scratch copies, and runs what must catch each. Exit status 0:
+// every selected bug is caught; 1: one is missed or has no verdict; 2: wrong usage.
 import { availableParallelism } from "node:os";
 import { parseArgs } from "node:util";
+import { messageOf } from "../../src/base/thrown.js";
+import { changedFiles } from "../../test/support/changed-files.js";
 import { helpIfAsked } from "../../test/support/help.js";
-import { HAS_SQLITE } from "../search/has-sqlite.js";
-import { type Catches, changedAmong, DUE, readCatches, sourcesOf, writeCatches } from "./catches.js";
+import { catcherOf, control, groupsOf, judge, type Limits, type Verdict } from "./judge.js";
 import type { Mutant } from "./mutant.js";
 import { MUTANTS } from "./mutants.js";
-import { type Campaign, tryOut, type Verdict } from "./trial.js";
+import { ScratchCopy } from "./scratch-copy.js";
+import { named, reachedBy, sampleOf } from "./selection.js";
 
-/** The rest of a violation is evidence, which replaying the seed shows. */
-const SHOWN = 150;
-
-interface Plan {
-  readonly campaign: Campaign;
-  readonly workers: number;
-  readonly limit: number;
-  /** CPU seconds for all bugs together. The rest is left to a later run. */
-  readonly budget: number;
-  readonly mutants: readonly Mutant[];
-  readonly hasControl: boolean;
-  /** `all`: every bug is due until this run has caught it. */
-  readonly notes: "none" | "some" | "all";
-}
+const USAGE = `npm run mutants -- [options]
+  --only M10,F4,server  only the bugs with these names, or of these searches
+  --changed             only the bugs whose code, search or test differs from main, or from --since COMMIT
+  --sample              only a fixed sample from every search
+  --survey N            go on until N seeds have failed, count them by check, and leave out the control runs
+  --first-seed N        default: 1
+  --limit SECONDS       CPU time for each bug; default: 400
+  --workers N           default: all cores`;
 
 const OPTIONS = {
-  seeds: { type: "string", default: "1-100" },
-  walks: { type: "string", default: "1500" },
-  workers: { type: "string", default: String(availableParallelism()) },
-  only: { type: "string", default: "" },
+  only: { type: "string" },
   changed: { type: "boolean", default: false },
-  quick: { type: "boolean", default: false },
-  budget: { type: "string", default: "240" },
+  since: { type: "string" },
+  sample: { type: "boolean", default: false },
+  survey: { type: "string" },
+  "first-seed": { type: "string", default: "1" },
   limit: { type: "string", default: "400" },
-  "no-control": { type: "boolean", default: false },
+  workers: { type: "string", default: String(availableParallelism()) },
 } as const;
 
-/** Returns a sentence if the arguments are invalid. */
-function readPlan(): Plan | string {
+interface Plan {
+  readonly mutants: readonly Mutant[];
+  readonly limits: Limits;
+  readonly workers: number;
+}
+
+function readPlan(): Plan {
   const { values } = parseArgs({ options: OPTIONS });
-  const { seeds } = values;
-  const [, firstSeed, lastSeed] = (/^(\d{1,9})-(\d{1,9})$/.exec(seeds) ?? []).map(Number);
-  if (firstSeed === undefined || lastSeed === undefined || lastSeed < firstSeed)
-    return `--seeds ${seeds} is not a range of seeds such as 1-100`;
-  const workers = Number(values.workers);
-  const limit = Number(values.limit);
-  const walks = Number(values.walks);
-  if (!Number.isInteger(workers) || workers < 1) return `--workers ${values.workers} is not a number from 1`;
-  if (!Number.isInteger(walks) || walks < 0) return `--walks ${values.walks} is not a number from 0`;
-  if (!(limit > 0)) return `--limit ${values.limit} is not a number of seconds`;
-  if (!(Number(values.budget) > 0)) return `--budget ${values.budget} is not a number of seconds`;
-  const named = chosen(values.only);
-  if (typeof named === "string") return named;
-  if (!HAS_SQLITE && named.some(({ needsSqlite }) => needsSqlite))
-    return "some of these bugs need node:sqlite, which `npm run mutants` provides";
-  const { quick, changed } = values;
-  return {
-    campaign: { walks, firstSeed, lastSeed },
-    workers,
-    limit,
-    budget: quick ? Number(values.budget) : Number.POSITIVE_INFINITY,
-    mutants: quick || changed ? changedAmong(named, readCatches()) : named,
-    hasControl: !values["no-control"],
-    notes: quick ? "none" : changed || values.only !== "" ? "some" : "all",
+  const count = (option: keyof typeof OPTIONS): number => {
+    const number = Number(values[option]);
+    if (Number.isSafeInteger(number) && number >= 1) return number;
+    throw new Error(`--${option} ${values[option]} is not a whole number from 1`);
   };
+  if (values.since !== undefined && !values.changed) throw new Error("--since needs --changed");
+  let mutants = MUTANTS;
+  if (values.only !== undefined) mutants = named(mutants, values.only.split(","));
+  if (values.changed) mutants = reachedBy(mutants, changedFiles(values.since));
+  if (values.sample) mutants = sampleOf(mutants);
+  const survey = values.survey === undefined ? undefined : count("survey");
+  const limits = { firstSeed: count("first-seed"), seconds: count("limit"), survey };
+  return { mutants, limits, workers: count("workers") };
 }
 
-function chosen(wanted: string): readonly Mutant[] | string {
-  const names = wanted.split(",").filter((name) => name !== "");
-  // M13 selects M13 and all its variants.
-  const isMeant = (name: string, mutant: string) => mutant === name || mutant.startsWith(`${name} `);
-  const unknown = names.find((name) => !MUTANTS.some((mutant) => isMeant(name, mutant.name)));
-  if (unknown !== undefined) return `there is no planted bug ${unknown}`;
-  return MUTANTS.filter((mutant) => names.length === 0 || names.some((name) => isMeant(name, mutant.name)));
+function tell({ mutant, isCaught, lines, seconds }: Verdict): void {
+  const time = `${seconds.toFixed(1).padStart(5)} s`;
+  const title = `${isCaught ? "caught" : "MISSED"} ${mutant.name.padEnd(12)} ${time}  ${mutant.what}`;
+  console.log([title, ...lines].join("\n  "));
 }
 
-function planOrUsage(): Plan | string {
-  try {
-    return readPlan();
-  } catch (error) {
-    return error instanceof Error ? error.message : String(error);
-  }
-}
-
-function shown({ by, violation, trouble }: Verdict): string {
-  if (violation === null) return `not caught: ${trouble ?? "everything passed"}`;
-  return `${by}: ${violation.replace(/\s+/g, " ").slice(0, SHOWN)}`;
-}
-
-function tell({ name, what }: Mutant, verdict: Verdict): void {
-  const mark = verdict.violation === null ? "MISSED" : "caught";
-  console.log(`${mark} ${name.padEnd(12)} ${inSeconds(verdict.seconds)}  ${what}\n  ${shown(verdict)}`);
-}
-
-function inSeconds(seconds: number): string {
-  return `${seconds.toFixed(1).padStart(5)} s`;
-}
-
-function note(catches: Catches, mutant: Mutant, { by, seconds }: Verdict): void {
-  const last = catches.get(mutant.name);
-  if (by === null) catches.delete(mutant.name);
-  else
-    catches.set(mutant.name, {
-      by,
-      seconds: by === last?.by ? last.seconds : seconds,
-      sources: sourcesOf(mutant),
-    });
-}
-
-/** Runs the campaign without a bug, and returns whether it passes. */
-async function control({ campaign, limit }: Plan): Promise<boolean> {
-  const { walks, firstSeed, lastSeed } = campaign;
-  const verdict = await tryOut(null, campaign, {
-    limit: Math.max(limit, (lastSeed - firstSeed + 1) * 30),
-    spend: () => {},
-    signal: new AbortController().signal,
-  });
-  const passes = verdict.violation === null && verdict.trouble === null;
-  console.log(
-    passes
-      ? `without any planted bug: ${walks} walks and seeds ${firstSeed}-${lastSeed} pass, ${inSeconds(verdict.seconds).trim()}`
-      : `the campaign fails without any planted bug, so it has shown nothing: ${verdict.trouble ?? shown(verdict)}`,
+/** Each copy takes the next item as soon as it is free. */
+async function inCopies<Item>(
+  copies: readonly ScratchCopy[],
+  items: readonly Item[],
+  work: (copy: ScratchCopy, item: Item) => Promise<void>,
+): Promise<void> {
+  const waiting = items.values();
+  await Promise.all(
+    copies.map(async (copy) => {
+      for (const item of waiting) await work(copy, item);
+    }),
   );
-  return passes;
 }
 
 /** Returns the exit status. */
-async function runAll(plan: Plan): Promise<number> {
-  const { campaign, workers, limit, budget, notes, mutants } = plan;
-  const before = readCatches();
-  const catches = new Map(before);
-  if (notes === "all") for (const [name, last] of before) catches.set(name, { ...last, sources: DUE });
-  const save = (all: Catches): void => (notes === "none" ? undefined : writeCatches(all, MUTANTS));
-  save(catches);
+async function runAll({ mutants, limits, workers }: Plan): Promise<number> {
   console.log(`planting ${mutants.length} of ${MUTANTS.length} bugs`);
-
-  const stop = new AbortController();
-  let spent = 0;
-  const spend = (seconds: number): void => {
-    spent += seconds;
-    if (spent > budget) stop.abort();
-  };
-  const waiting = [...mutants];
-  const verdicts = new Map<Mutant, Verdict>();
-  let isSound = true;
-  const work = async (_: unknown, worker: number): Promise<void> => {
-    // It runs to its end, which takes longest, so it starts first.
-    if (worker === 0 && plan.hasControl) isSound = await control(plan);
-    if (!isSound) stop.abort();
-    while (waiting.length > 0 && !stop.signal.aborted) {
-      const mutant = waiting.shift()!;
-      const allowance = { limit, spend, signal: stop.signal };
-      const verdict = await tryOut(mutant, campaign, allowance, before.get(mutant.name)?.by);
-      if (verdict.isCutShort) break;
-      verdicts.set(mutant, verdict);
-      tell(mutant, verdict);
-      note(catches, mutant, verdict);
-      save(catches);
-    }
-  };
-  await Promise.all(Array.from({ length: workers }, work));
-  if (!isSound) {
-    save(before);
-    return 1;
-  }
-  const left = mutants.filter((mutant) => !verdicts.has(mutant)).map(({ name }) => name);
-  if (left.length > 0) {
+  if (mutants.length === 0)
+    console.log("no change reaches one; --since COMMIT compares with an earlier commit");
+  const copies = Array.from({ length: Math.min(workers, mutants.length) }, () => new ScratchCopy());
+  process.on("exit", () => {
+    for (const copy of copies) copy.remove();
+  });
+  process.on("SIGINT", () => process.exit(130));
+  const catches = new Map<Mutant, Verdict>();
+  let cpuSeconds = 0;
+  await inCopies(copies, mutants, async (copy, mutant) => {
+    const verdict = await judge(copy, mutant, limits);
+    tell(verdict);
+    cpuSeconds += verdict.seconds;
+    if (verdict.isCaught) catches.set(mutant, verdict);
+  });
+  const toRepeat = limits.survey === undefined ? [...catches.values()] : [];
+  if (toRepeat.length > 0) console.log("repeating each catch without its bug");
+  const groups = groupsOf(toRepeat, ({ mutant }) => catcherOf(mutant)).sort((a, b) => b.length - a.length);
+  await inCopies(copies, groups, async (copy, group) => {
+    const { failure, seconds } = await control(copy, group, limits);
+    cpuSeconds += seconds;
+    if (failure === null) return;
     console.log(
-      `the budget of ${budget} s is spent, and ${left.length} bugs have no verdict: ${left.join(", ")}`,
+      `${catcherOf(group[0]!.mutant)} fails without any bug, so its catches do not count\n  ${failure}`,
     );
-    console.log("run `npm run mutants -- --changed`, and commit verify/mutants/catches.txt");
-  }
-  const missed = [...verdicts.values()].filter(({ violation }) => violation === null).length;
-  console.log(`${inSeconds(spent).trim()} of CPU time for the bugs`);
-  console.log(`${changedAmong(MUTANTS, catches).length} of ${MUTANTS.length} planted bugs are due`);
-  console.log(`${verdicts.size - missed} passed, ${missed} failed`);
-  return missed === 0 ? 0 : 1;
+    for (const { mutant } of group) catches.delete(mutant);
+  });
+  const missed = mutants.filter((mutant) => !catches.has(mutant)).map(({ name }) => name);
+  if (missed.length > 0) console.log(`not caught: ${missed.join(",")}`);
+  console.log(`${process.uptime().toFixed(0)} s, and ${cpuSeconds.toFixed(0)} s of CPU time`);
+  console.log(`${catches.size} passed, ${missed.length} failed`);
+  return missed.length === 0 ? 0 : 1;
 }
 
-const USAGE =
-  "npm run mutants -- [--only NAMES] [--changed | --quick [--budget SECONDS]] [--seeds A-B] [--walks N] [--workers W] [--limit SECONDS] [--no-control]";
+function planOrExit(): Plan {
+  try {
+    return readPlan();
+  } catch (error) {
+    console.error(`Error: ${messageOf(error)}\nUsage: ${USAGE}`);
+    process.exit(2);
+  }
+}
 
 helpIfAsked(USAGE);
-const plan = planOrUsage();
-if (typeof plan === "string") {
-  console.error(`Error: ${plan}\nUsage: ${USAGE}`);
-  process.exitCode = 2;
-} else {
-  process.exitCode = await runAll(plan);
-}
+process.exitCode = await runAll(planOrExit());

@@ -14,6 +14,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "if (replaces !== from || slot < from)",
     replace: "if (slot < from)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M40",
@@ -21,6 +22,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "return this.next !== null && slot >= this.next.from ? this.next.membership : this.first;",
     replace: "return this.newest.membership;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "V1 window",
@@ -28,6 +30,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "{ from: slot + this.alpha, membership }",
     replace: "{ from: slot + 1, membership }",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M41",
@@ -35,6 +38,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "return makesPhase2Quorum(membership, countVoters(membership, replicas));",
     replace: "return makesPhase2Quorum(membership, replicas.length);",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M41 promise",
@@ -42,6 +46,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "return countVoters(membership, replicas) >= membership.phase1;",
     replace: "return replicas.length >= membership.phase1;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F5",
@@ -49,6 +54,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/serving.ts",
     find: "reads.ride(p.heartbeats.round, slot, p.membership);",
     replace: "reads.ride(p.heartbeats.round, slot, p.memberships.first);",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V3 synced",
@@ -56,6 +62,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: CHANGING,
     find: ">= from - 1);",
     replace: ">= 0);",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "V1 saved",
@@ -63,6 +70,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/meta.ts",
     find: "if (periods !== undefined) {",
     replace: "if (false) {",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "A8 read",
@@ -70,6 +78,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/voiding.ts",
     find: " && chosenUpTo >= p.hiddenUpTo",
     replace: "",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "V5 swap",
@@ -77,6 +86,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: STEPS,
     find: "ready.map(({ replaces }) => replaces)",
     replace: "ready.map(() => 0)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V5 twice",
@@ -84,6 +94,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: GOALS,
     find: "if (successor !== undefined)",
     replace: "if (false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V5 ids",
@@ -91,6 +102,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: GOALS,
     find: "const id = roster.nextId;",
     replace: "const id = Math.max(...roster.members.map((member) => member.id)) + 1;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F16",
@@ -98,6 +110,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: STEPS,
     find: "over.length > 0 && isSettled",
     replace: "over.length > 0",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V3 voted",
@@ -118,6 +131,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
         replace: "if (p.voting?.turn <= turn) p.voted = p.voting; while (p.unsyncedChosen.length",
       },
     ],
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "V3 all",
@@ -126,6 +140,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     find: "if (!canSettle(membership, synced))",
     replace:
       "if (!canSettle(membership, synced) || membership.voters.some((id) => !synced.includes(id) && id !== membership.witness))",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V5 waits",
@@ -133,6 +148,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: STEPS,
     find: "if (next !== undefined &&",
     replace: "if (isSettled && next !== undefined &&",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V5 chain",
@@ -141,6 +157,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     find: "const replaces = (inherited ?? old)?.id;",
     replace: "const replaces = old?.id;",
     also: [{ file: GOALS, find: "inherited === undefined ? view.roster", replace: "true ? view.roster" }],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V8 refusal",
@@ -148,7 +165,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/peers/peers.ts",
     find: "Math.max(peer.knownVersion, version) < oldestVersion",
     replace: "false",
-    tests: "test/cluster/versions.test.ts",
+    caughtBy: { tests: "test/cluster/versions.test.ts" },
   },
   {
     name: "V8 gate",
@@ -156,7 +173,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/engine/running.ts",
     find: "!this.upgrade.isOpen",
     replace: "false",
-    tests: "test/cluster/versions.test.ts",
+    caughtBy: { tests: "test/cluster/versions.test.ts" },
   },
   {
     name: "V8 new cluster",
@@ -164,6 +181,6 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/members/steps.ts",
     find: "view.skipsAbsent !== true",
     replace: "true",
-    tests: "test/cluster/versions.test.ts",
+    caughtBy: { tests: "test/cluster/versions.test.ts" },
   },
 ];

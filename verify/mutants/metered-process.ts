@@ -8,38 +8,32 @@ import type { Readable } from "node:stream";
 const PATIENCE = 20;
 const LEAST_PATIENCE_MS = 60_000;
 
-export interface Allowance {
-  /** CPU seconds. */
-  readonly limit: number;
-  /** Told about CPU seconds as they are used. */
-  readonly spend: (seconds: number) => void;
-  readonly signal: AbortSignal;
-}
-
 export interface Ended {
   readonly output: string;
   readonly code: number | null;
   /** CPU time. */
   readonly seconds: number;
-  /** Null if it has ended by itself. */
-  readonly killedFor: "limit" | "signal" | null;
+  readonly isOverLimit: boolean;
 }
 
+/** `limit`: CPU seconds. */
 export async function runMetered(
   directory: string,
   args: readonly string[],
-  { limit, spend, signal }: Allowance,
+  limit: number,
+  env: NodeJS.ProcessEnv = process.env,
 ): Promise<Ended> {
   const meter = `--import=${new URL("./cpu-meter.js", import.meta.url)}`;
   const child = spawn(process.execPath, [meter, ...args], {
     cwd: directory,
+    env,
     stdio: ["ignore", "pipe", "pipe", "pipe"],
   });
   let output = "";
   let seconds = 0;
-  let killedFor: Ended["killedFor"] = null;
-  const kill = (reason: Ended["killedFor"]): void => {
-    if (child.kill("SIGKILL")) killedFor ??= reason;
+  let isKilled = false;
+  const kill = (): void => {
+    isKilled ||= child.kill("SIGKILL");
   };
   for (const stream of [child.stdout!, child.stderr!]) {
     stream.setEncoding("utf8").on("data", (text: string) => {
@@ -47,15 +41,13 @@ export async function runMetered(
     });
   }
   createInterface(child.stdio[3] as Readable).on("line", (line) => {
-    spend(Number(line) - seconds);
     seconds = Number(line);
-    if (seconds > limit) kill("limit");
-    else if (signal.aborted) kill("signal");
+    if (seconds > limit) kill();
   });
-  const timer = setTimeout(kill, Math.min(2 ** 31 - 1, LEAST_PATIENCE_MS + limit * PATIENCE * 1000), "limit");
+  const timer = setTimeout(kill, Math.min(2 ** 31 - 1, LEAST_PATIENCE_MS + limit * PATIENCE * 1000));
   try {
     const [code] = (await once(child, "close")) as [number | null];
-    return { output, code, seconds, killedFor: code === null ? killedFor : null };
+    return { output, code, seconds, isOverLimit: code === null && isKilled };
   } finally {
     clearTimeout(timer);
   }

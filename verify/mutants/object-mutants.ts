@@ -7,13 +7,14 @@ const RUN = "src/objects/machine/run";
 const RUNNER = "src/objects/node/leader/runner.ts";
 const OPEN_CALLS = "src/objects/node/calls/open-calls.ts";
 
-const BUGS: readonly Mutant[] = [
+export const OBJECT_MUTANTS: readonly Mutant[] = [
   {
     name: "objects cache removed",
     what: "a removed object stays in the cache",
     file: "src/objects/store/object-table.ts",
     find: "object.exists = row !== null;",
     replace: "object.exists ||= row !== null;",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects cache refused",
@@ -21,6 +22,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/commands.ts`,
     find: "draft.reload(id);",
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects alarm kept",
@@ -28,6 +30,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/alarms.ts`,
     find: ".slice(1)",
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects alarm early",
@@ -35,6 +38,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/alarms.ts`,
     find: "alarm === undefined || alarm.at > time",
     replace: "alarm === undefined",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects alarm migrated",
@@ -42,6 +46,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/commands.ts`,
     find: "alarms: object.alarms, state",
     replace: "alarms: [], state",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects once refusal",
@@ -49,6 +54,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/calls.ts`,
     find: "keepResult(run, id, once, resultId, encodeRefusal(error));",
     replace: ";",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects once command",
@@ -56,6 +62,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/calls.ts`,
     find: "resultIdOf(id, command, once)",
     replace: 'resultIdOf(id, "", once)',
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects once expired",
@@ -63,6 +70,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/pins.ts`,
     find: "row.due > now",
     replace: "true",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects once in flight",
@@ -70,6 +78,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/pins.ts`,
     find: 'const row = draft.row("results", resultId);',
     replace: 'const row = draft.store.row("results", resultId);',
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects once unpinned",
@@ -77,6 +86,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/pins.ts`,
     find: "run.isLogged ? [] : effectsNamedIn(once)",
     replace: "[]",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects effect failed",
@@ -84,6 +94,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/leader/effects.ts",
     find: "const ending = failure === null",
     replace: "const ending = true",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects watch first",
@@ -91,6 +102,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/watches.ts",
     find: "await this.#catchUp(options.signal);",
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects watch catalog",
@@ -98,7 +110,7 @@ const BUGS: readonly Mutant[] = [
     file: OBJECTS,
     find: "this.onChange(null);",
     replace: "",
-    search: "shard-trials",
+    caughtBy: { search: "shard-trials", check: "" },
   },
   {
     name: "objects migration late",
@@ -106,7 +118,7 @@ const BUGS: readonly Mutant[] = [
     file: LEGACY,
     find: "object?.shape !== from",
     replace: "object === null",
-    tests: "src/objects/object-machine.test.ts",
+    caughtBy: { tests: "src/objects/object-machine.test.ts" },
   },
   {
     name: "objects batch anywhere",
@@ -114,6 +126,7 @@ const BUGS: readonly Mutant[] = [
     file: OBJECTS,
     find: "after !== (this.lastBatch?.id ?? null) ||",
     replace: "(after === null && this.lastBatch !== null) ||",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects batch counted",
@@ -121,6 +134,7 @@ const BUGS: readonly Mutant[] = [
     file: RUNNER,
     find: "return this.#prefix + this.#batches.toString(36);",
     replace: "return String(Number(this.#flights.at(-1)?.id ?? this.#objects.lastBatch?.id ?? 0) + 1);",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects batch outdated",
@@ -128,6 +142,7 @@ const BUGS: readonly Mutant[] = [
     file: OBJECTS,
     find: " || generation !== this.catalogRevision",
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects batch skipped",
@@ -135,6 +150,7 @@ const BUGS: readonly Mutant[] = [
     file: RUNNER,
     find: "isApplied === true",
     replace: "true",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects logged late",
@@ -142,7 +158,7 @@ const BUGS: readonly Mutant[] = [
     file: LEGACY,
     find: "objects.lastBatch !== null",
     replace: "false",
-    tests: "src/objects/object-machine.test.ts",
+    caughtBy: { tests: "src/objects/object-machine.test.ts" },
   },
   {
     name: "objects calls reordered",
@@ -150,6 +166,7 @@ const BUGS: readonly Mutant[] = [
     file: OPEN_CALLS,
     find: "new Set(all.filter(",
     replace: "new Set(all.reverse().filter(",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects class lost",
@@ -157,6 +174,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/calls/reruns.ts",
     find: "objects.recordBefore(rerun)",
     replace: "undefined",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects endless again",
@@ -167,6 +185,7 @@ const BUGS: readonly Mutant[] = [
     also: [
       { file: "src/objects/node/leader/batch-maker.ts", find: "replica.hasSilentVoter", replace: "false" },
     ],
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects slow refused",
@@ -174,6 +193,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/limits.ts`,
     find: "finalMs === null",
     replace: "false",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects slow unreserved",
@@ -181,6 +201,7 @@ const BUGS: readonly Mutant[] = [
     file: RUNNER,
     find: "return isOver ? null",
     replace: "return true ? null",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects message kept",
@@ -188,6 +209,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: "removeFromInbox(run, queued);\n        return null;",
     replace: "return null;",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects message overtakes",
@@ -195,6 +217,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: 'const [queued] = messagesIn(draft, "inboxes", id);',
     replace: 'const queued = [...messagesIn(draft, "inboxes", id)].at(-1);',
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects message dropped",
@@ -202,6 +225,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: "error instanceof NotRun || message.isReturn",
     replace: "message.isReturn",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects message blocks all",
@@ -210,6 +234,7 @@ const BUGS: readonly Mutant[] = [
     find: "const { count, failures } = inbox;",
     replace:
       "const { count, failures } = inbox; if (failures === 0 && objects.store.database.notes.countIds('failed [\"message\"') > 0) return pause(replica, 500);",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects refusal dropped",
@@ -217,6 +242,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: " || message.isReturn",
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects shape ahead",
@@ -224,6 +250,7 @@ const BUGS: readonly Mutant[] = [
     file: OBJECTS,
     find: " && !this.knowsSafeDeploys",
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects shape behind",
@@ -231,6 +258,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/machine/reading.ts",
     find: 'fit === "behind"',
     replace: "false",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects shape never early",
@@ -238,6 +266,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/deploys/fitting-leader.ts",
     find: "await putMigrationsInForce(group);",
     replace: ";",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects migration skipped",
@@ -245,6 +274,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/machine/shapes.ts",
     find: "number < shapeOf(entry)",
     replace: "false",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects letter dropped",
@@ -252,6 +282,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: "!program.knowsSafeDeploys",
     replace: "true",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects refusal kept",
@@ -259,6 +290,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/leader/effects.ts",
     find: "await forgetRefusals(group, cluster, refused);",
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects refusal not final",
@@ -266,7 +298,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/pins.ts`,
     find: " || pin.isFinal",
     replace: "",
-    tests: "src/objects/effects.test.ts",
+    caughtBy: { tests: "src/objects/effects.test.ts" },
   },
   {
     name: "objects pause cut short",
@@ -274,7 +306,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/leader/housekeeping.ts",
     find: "!objects.store.held.paused.has(id)",
     replace: "true",
-    tests: "src/objects/effects.test.ts",
+    caughtBy: { tests: "src/objects/effects.test.ts" },
   },
   {
     name: "objects rollback ready",
@@ -282,7 +314,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/deploys/program-readiness.ts",
     find: "!this.#hasFitted || ",
     replace: "",
-    tests: "src/objects/readiness.test.ts",
+    caughtBy: { tests: "src/objects/readiness.test.ts" },
   },
   {
     name: "objects killer repeated",
@@ -290,6 +322,7 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/attempts.ts`,
     find: "count >= 2",
     replace: "false",
+    caughtBy: { search: "objects", check: "" },
   },
   {
     name: "objects deleted results",
@@ -297,11 +330,6 @@ const BUGS: readonly Mutant[] = [
     file: `${RUN}/purging.ts`,
     find: 'deleteRows(run, "results", resultPrefixOf(type)),',
     replace: "",
+    caughtBy: { search: "objects", check: "" },
   },
 ];
-
-export const OBJECT_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  ...(bug.tests === undefined && { search: bug.search ?? "objects" }),
-  needsSqlite: true,
-}));

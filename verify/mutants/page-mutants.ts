@@ -10,6 +10,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "entry.base !== id)",
     replace: "false)",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages journal unsynced",
@@ -17,6 +18,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/journal.ts`,
     find: "await file.sync();",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages no intent",
@@ -24,6 +26,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/saved-file.ts`,
     find: 'await this.#writeHead("intent", head);',
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages file unsynced",
@@ -31,6 +34,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/files/copying.ts`,
     find: "if (unsynced > 0)",
     replace: "if (false)",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages names unsynced",
@@ -38,6 +42,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/saved-file.ts`,
     find: "await this.generation.syncNames();",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages unchecked",
@@ -45,6 +50,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/files/disk.ts`,
     find: "=== sum)",
     replace: "!== null)",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages unchecked in worker",
@@ -52,6 +58,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/shared-table.ts`,
     find: " && crc32(into) === sum",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages damage kept",
@@ -59,6 +66,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "this.#damaged = state;",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages pinned version dropped",
@@ -66,6 +74,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/unsaved.ts`,
     find: "chain[i + 1]?.version ?? version",
     replace: "each.version + 1",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages overwritten",
@@ -73,6 +82,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "await this.#preserve(snapshot, changed);",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages truncated",
@@ -80,6 +90,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "range(blockCount(snapshot.size), this.saved.blocks)",
     replace: "[]",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages evicted silently",
@@ -87,6 +98,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/pins.ts`,
     find: "if (pin.isEvicted)",
     replace: "if (false)",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages newer in worker",
@@ -94,6 +106,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/shared-table.ts`,
     find: "changedAt > version",
     replace: "false",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages replaced under reader",
@@ -101,6 +114,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: " && each.pins.isEmpty",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages chosen is applied",
@@ -108,6 +122,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/proposing/commit.ts`,
     find: 'isApplied ? "applied" : "skipped"',
     replace: '"applied"',
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages unknown is skipped",
@@ -115,6 +130,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/proposing/commit.ts`,
     find: '{ kind: "unknown", error }',
     replace: '{ kind: "skipped" }',
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages pieces mixed",
@@ -122,6 +138,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "staged?.id !== entry.id || staged.pieces",
     replace: "staged?.pieces",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages pieces unsaved",
@@ -129,6 +146,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/saved-file.ts`,
     find: "staged !== null && summary.staged !== null",
     replace: "false",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages pieces hide later commit",
@@ -136,6 +154,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/unsaved.ts`,
     find: "small.version > large.version",
     replace: "false",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages damage is refusal",
@@ -143,6 +162,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "error instanceof MalformedEntry",
     replace: "true",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages no pause",
@@ -150,6 +170,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "this.pauseAboveBytes = this.sizes.mostUnsavedBytes;",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
   {
     name: "pages truncated shows again",
@@ -157,6 +178,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/changes/overlay.ts`,
     find: "layer.floor = Math.min(layer.floor, count);",
     replace: "",
+    caughtBy: { search: "pages", check: "" },
   },
 ];
 
@@ -168,6 +190,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/attempt.ts",
     find: 'outcome.kind === "skipped"',
     replace: "false",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages unknown repeated",
@@ -175,6 +198,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/writers.ts",
     find: "results[index]?.hasCommitted === false",
     replace: "true",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "lasting rollback refused",
@@ -182,6 +206,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/lasting-connection.ts",
     find: "this.#expectsRollback = true;",
     replace: "",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "lasting rebuild overtaken",
@@ -189,6 +214,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "rebuild?.beforeStep(attempt.base.id);",
     replace: "",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages gone client stays",
@@ -196,6 +222,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/sqlite/shared/hrana/service.ts",
     find: "this.#isClosed || gone?.aborted",
     replace: "this.#isClosed",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages stale read",
@@ -203,6 +230,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/context.ts",
     find: "await this.catchUp();",
     replace: "",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages rowid left behind",
@@ -210,6 +238,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/engine/carried-values.ts",
     find: "api.sqlite3_set_last_insert_rowid(db, values.rowid);",
     replace: "",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages trigger unnamed",
@@ -217,6 +246,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/engine/authorizer.ts",
     find: 'if (schema === "main")',
     replace: 'if (schema === "main" && !isIndirect)',
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages base unconfirmed",
@@ -224,6 +254,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/attempt.ts",
     find: "? this.confirmBase()",
     replace: "? Promise.resolve()",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages error unconfirmed",
@@ -231,6 +262,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "await attempt.confirmBase();",
     replace: ";",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages lost link confirmed",
@@ -238,6 +270,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/pages/proposing/chain.ts",
     find: "?.passed.has(links.at(-1).id) === true",
     replace: " !== null",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages handover ignored",
@@ -245,6 +278,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/pages/proposing/chain.ts",
     find: "handover?.links ?? this.#links",
     replace: "this.#links",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages too old",
@@ -252,6 +286,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/freshness.ts",
     find: "< this.#asOf + this.#maxAgeMs",
     replace: "< this.#asOf + 10 * this.#maxAgeMs",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages watch late",
@@ -259,6 +294,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/live-query.ts",
     find: "seen = version;",
     replace: "seen = replica.isReadable ? pages.current.version : version;",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages watch view",
@@ -266,6 +302,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/live-query.ts",
     find: "areOrdinary ? named : null",
     replace: "named",
+    caughtBy: { search: "database", check: "" },
   },
   {
     name: "pages watch snapshot",
@@ -273,14 +310,8 @@ const SQL_BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/table-changes.ts`,
     find: "this.ofSchema = firstVersion;",
     replace: "this.ofSchema = 1;",
+    caughtBy: { search: "database", check: "" },
   },
 ];
 
-export const PAGE_MUTANTS: readonly Mutant[] = [
-  ...BUGS.map((bug) => ({ ...bug, search: "pages" as const })),
-  ...SQL_BUGS.map((bug) => ({
-    ...bug,
-    search: "database" as const,
-    needsSqlite: true,
-  })),
-];
+export const PAGE_MUTANTS: readonly Mutant[] = [...BUGS, ...SQL_BUGS];

@@ -15,6 +15,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "out.promise = ballot;",
     replace: "",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M5",
@@ -22,6 +23,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: OWN_BALLOT,
     replace: "const ballot = ballotAbove(p.proposer.ballot, p.self);\n    p.acceptor.promised = ballot;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M10",
@@ -29,6 +31,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor-rules.ts",
     find: "if (highest === null || report.ballot > highest.ballot)",
     replace: "if (highest === null)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M11",
@@ -36,6 +39,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (slot >= range.from && slot <= range.to)",
     replace: "if (range.to > 0)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M13",
@@ -43,6 +47,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/terms/membership.ts",
     find: ">= membership.phase2",
     replace: ">= membership.phase2 - 1",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M13 twice",
@@ -51,6 +56,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     find: "if (!proposal.votes.includes(voter))\n            proposal.votes.push(voter);\n        return isPhase2Quorum(memberships.of(proposal.slot, chosenUpTo), proposal.votes);",
     replace:
       "proposal.votes.push(voter);\n        return proposal.votes.length >= memberships.of(proposal.slot, chosenUpTo).phase2;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M14",
@@ -58,6 +64,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "if (!p.isLeading || m.ballot !== p.proposer.ballot)",
     replace: "if (!p.isLeading)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M15",
@@ -65,6 +72,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "if (!p.isLeading || m.ballot !== p.proposer.ballot)",
     replace: "if (!p.isLeading || m.ballot % 65536 !== p.self)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M16",
@@ -72,6 +80,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/proposer.ts",
     find: "return this.phaseOne.valueAt(slot) ?? NOOP;",
     replace: "return this.phaseOne.valueAt(slot);",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M17",
@@ -79,6 +88,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (vote !== undefined)",
     replace: "if (vote !== undefined && report.replica === this.ballot % 65536)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M30",
@@ -86,6 +96,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "return p.proposer.inFlight.get(slot);\n}",
     replace: "const own = p.proposer.inFlight.get(slot);\n    count(p, own, p.self);\n    return own;\n}",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F6",
@@ -93,6 +104,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/terms/membership.ts",
     find: "return slot - this.alpha <= chosenUpTo;",
     replace: "return slot > 0;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F8",
@@ -100,6 +112,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "const from = Math.max(part.from, part.chosenUpTo + 1);",
     replace: "const from = part.from;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F21",
@@ -107,6 +120,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "slot <= phaseOne.chosenUpTo && now < askUntil && p.election.linked.has(phaseOne.chosenBy)",
     replace: "slot <= phaseOne.chosenUpTo",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F22",
@@ -114,6 +128,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (vote === null || vote.ballot < range.ballot)",
     replace: "if (vote !== undefined)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M9",
@@ -121,6 +136,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (slot < range.from || slot > range.to)",
     replace: "if (range.from > 0)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "P7",
@@ -128,6 +144,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/base/allowance.ts",
     find: "inFlight + next <= this.bytes",
     replace: "inFlight + next <= this.mostBytes",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F24",
@@ -135,5 +152,6 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "chosenUpTo,\n        round,",
     replace: "chosenUpTo: p.proposer.nextSlot > p.proposer.firstSlot ? chosenUpTo : 0,\n        round,",
+    caughtBy: { search: "walks", check: "" },
   },
 ];

@@ -11,6 +11,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (session.executed.has(number))",
     replace: "if (false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M36 restart",
@@ -18,6 +19,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/startup/open-directory.ts",
     find: "held.slot === 0 ? { sessions: new Sessions(), noted: null } : decodeMeta(held.meta)",
     replace: "{ sessions: new Sessions(), noted: null }",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M6",
@@ -37,6 +39,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
         replace: "return true;",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F15",
@@ -44,6 +47,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/peers/bootstrap.ts",
     find: "if (!this.#confirmed.has(id))\n                return step;",
     replace: "",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M37",
@@ -51,6 +55,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/calls/reads.ts",
     find: "if (slot <= appliedUpTo) {",
     replace: "if (slot >= 0) {",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M38",
@@ -58,6 +63,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: PROPOSALS,
     find: "pending.reject(new OutcomeUnknown(",
     replace: "pending.reject(new Closed(",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F7",
@@ -65,6 +71,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/wire/admission.ts",
     find: "if (hello.clusterId !== clusterId)",
     replace: "if (false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F13",
@@ -72,6 +79,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (session.executed.has(number))",
     replace: "if (number < Math.max(0, ...session.executed))",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F13 lives",
@@ -79,6 +87,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (session === undefined || incarnation > session.incarnation) {",
     replace: "if (session === undefined) {",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F17",
@@ -86,6 +95,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: PROPOSALS,
     find: "new OutcomeUnknown(`no outcome",
     replace: "new Unavailable(`no outcome",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F31",
@@ -93,6 +103,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/node/network/peer.ts",
     find: "this.presence.expect();\n        if (this.#shortLives",
     replace: "this.presence.down();\n        if (this.#shortLives",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F32",
@@ -107,5 +118,6 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
         replace: '(() => { throw new Error("nobody proposes this"); })()',
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

@@ -1,13 +1,14 @@
 // Bugs in the parts of a member above its replica, which only the simulated server runs.
 import type { Mutant } from "./mutant.js";
 
-const BUGS: readonly Mutant[] = [
+export const SERVER_MUTANTS: readonly Mutant[] = [
   {
     name: "M80 buffer",
     what: "a list's buffer is used again before its last piece has been sent",
     file: "src/server/etcd/services/lists.ts",
     find: "await call.sendParts(part === piece",
     replace: "if (list.isDone) list.recycle(); await call.sendParts(part === piece",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M81 quota",
@@ -15,6 +16,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/kv/state/cluster-limits.ts",
     find: "if (this.isFull || this.isRaised(AlarmType.NOSPACE))",
     replace: "if (this.isRaised(AlarmType.NOSPACE))",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M81 count",
@@ -22,6 +24,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/kv/state/cluster-limits.ts",
     find: "change.count.compactRevision > state.count.compactRevision",
     replace: "state.count.compactRevision === NOT_COUNTED",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M82 young",
@@ -29,6 +32,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/member/compaction-schedule.ts",
     find: "this.#revisions[0] ?? 0",
     replace: "this.#revisions.at(-1) ?? 0",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M83 stale",
@@ -36,6 +40,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/node/backup/scheduled-backups.ts",
     find: "await replica.catchUp();",
     replace: "",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M84 no leader",
@@ -43,6 +48,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/auth/gate.ts",
     find: "!mustWait && (isFine || isStuck)",
     replace: "isStuck || (!mustWait && isFine)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M84 early watch",
@@ -50,6 +56,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-stream.ts",
     find: "catchUp.holdsWatches ||",
     replace: "",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M84 waiter",
@@ -57,6 +64,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/services/key-queue.ts",
     find: "this.#options.access.member",
     replace: "call.caller",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M84 holders",
@@ -64,6 +72,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/kv/state/accounts.ts",
     find: "this.#holders.get(change.name)",
     replace: "[]",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M84 overtaken",
@@ -71,6 +80,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-starts.ts",
     find: "Math.min(caughtUp, starting.latest)",
     replace: "caughtUp",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M84 watch",
@@ -78,6 +88,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-stream.ts",
     find: "if (cancelReason === null)",
     replace: "if (true)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M85 timer",
@@ -85,6 +96,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/etcd/api.ts",
     find: "[sessions, alarms,",
     replace: "[alarms,",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M85 drain",
@@ -92,6 +104,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/member/member.ts",
     find: "await this.#listener?.close();",
     replace: "void this.#listener?.close();",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M85 listed",
@@ -99,6 +112,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/server/member/member.ts",
     find: "await this.#untilListed();",
     replace: "",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "M86 age",
@@ -106,6 +120,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/calls/recent-reads.ts",
     find: "if (age >= maxAgeMs)",
     replace: "if (age === Infinity)",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G4 mark first",
@@ -113,6 +128,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/node/directory/set-aside.ts",
     find: "[names, [OUSTED_NAME]]",
     replace: "[[OUSTED_NAME, ...names]]",
+    caughtBy: { search: "server", check: "" },
   },
   {
     name: "G4 remains",
@@ -120,10 +136,6 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/node/directory/whole-directory.ts",
     find: "if ((await disk.list()).includes(OUSTED_NAME))",
     replace: "if (false)",
+    caughtBy: { search: "server", check: "" },
   },
 ];
-
-export const SERVER_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  search: "server",
-}));

@@ -10,6 +10,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (answer !== undefined)",
     replace: "if (false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "X4 stored",
@@ -17,6 +18,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "for (const [number, answer] of answers)\n            this.#keep(session, number, answer);",
     replace: "",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "X4 confirmed",
@@ -24,5 +26,6 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (number <= session.settled || number > session.settled + SESSION_WINDOW)",
     replace: "if (number > session.settled + SESSION_WINDOW)",
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

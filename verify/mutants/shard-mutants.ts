@@ -9,13 +9,14 @@ const READINESS = "src/objects/shards/readiness.ts";
 const KEEPER = "src/objects/shards/host/copy-keeper.ts";
 const REGROUPING = "src/objects/shards/backups/regrouping.ts";
 
-const BUGS: readonly Mutant[] = [
+export const SHARD_MUTANTS: readonly Mutant[] = [
   {
     name: "shards call repeated",
     what: "a call that arrives twice runs twice",
     file: SESSIONS,
     find: "if (outcomes.has(number))",
     replace: "if (false)",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards call late",
@@ -24,7 +25,7 @@ const BUGS: readonly Mutant[] = [
     find: " || number <= session.settled",
     replace: "",
     // The search seldom delays an attempt for so long that its answer and a later call both overtake it.
-    tests: "src/objects/machine/call-sessions.test.ts",
+    caughtBy: { tests: "src/objects/machine/call-sessions.test.ts" },
   },
   {
     name: "shards call restarted",
@@ -32,6 +33,7 @@ const BUGS: readonly Mutant[] = [
     file: TO_SHARD,
     find: "view.self, view.incarnation",
     replace: "view.self, 1",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards refusal early",
@@ -40,6 +42,7 @@ const BUGS: readonly Mutant[] = [
     find: "this.done.push({ job, result: objects.perform(run, job.task) });",
     replace:
       "const result = objects.perform(run, job.task); this.done.push({ job, result }); if (result instanceof Uint8Array) job.asker.resolve(result);",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards query elsewhere",
@@ -47,6 +50,7 @@ const BUGS: readonly Mutant[] = [
     file: TO_SHARD,
     find: "return isRead &&",
     replace: "return false &&",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards receipt ignored",
@@ -54,6 +58,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/machine/run/messages.ts",
     find: "records.slice(Math.max(0, known + 1 - first))",
     replace: "records",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards parcel forgotten",
@@ -61,6 +66,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/leader/messages.ts",
     find: "await deliver(group, cluster, parcel);",
     replace: "void deliver(group, cluster, parcel).catch(() => {});",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards sessions unsaved",
@@ -68,6 +74,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/machine/saved-objects.ts",
     find: "= head.sessions;",
     replace: "= undefined;",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards doubt forgotten",
@@ -75,6 +82,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/node/calls/open-calls.ts",
     find: "call.isInDoubt ||= mayHaveEffect;",
     replace: "",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards one disk full",
@@ -83,7 +91,7 @@ const BUGS: readonly Mutant[] = [
     find: "? verdictWhenFull(copy)",
     replace: '? "failed"',
     // In the searches, a call seldom reaches a leader between its disk filling up and its handover.
-    tests: "src/objects/shards/host/requests.test.ts",
+    caughtBy: { tests: "src/objects/shards/host/requests.test.ts" },
   },
   {
     name: "shards watch stranded",
@@ -91,6 +99,7 @@ const BUGS: readonly Mutant[] = [
     file: TO_SHARD,
     find: "[...this.#sent.values(), ...this.#streams.values()]",
     replace: "[...this.#sent.values()]",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards keys unsorted",
@@ -98,6 +107,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/routing/merged.ts",
     find: "head.bytes.compare(bytes) > 0",
     replace: "head.id > id",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards loss unnoticed",
@@ -105,6 +115,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/mesh/multiplexer.ts",
     find: "position !== channel.received",
     replace: "false",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards deleted by plan",
@@ -113,6 +124,7 @@ const BUGS: readonly Mutant[] = [
     find: "return this.#removed.has(id);",
     replace:
       "return this.#removed.has(id) || !this.#view.plan.wanted[this.#shard].includes(this.#view.self);",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards founded again",
@@ -120,6 +132,7 @@ const BUGS: readonly Mutant[] = [
     file: KEEPER,
     find: "mayFound &&",
     replace: "",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards removed first",
@@ -127,6 +140,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/next-change.ts",
     find: "if (missing !== undefined)",
     replace: 'if (leaving) return { kind: "remove", id: leaving.id }; if (missing !== undefined)',
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards impatient",
@@ -134,6 +148,7 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "!overdue.includes(node) &&",
     replace: "view.nodes.has(node) &&",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards move together",
@@ -141,6 +156,7 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "=> isMoving(shard) &&",
     replace: "=> false &&",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards node cut off",
@@ -156,6 +172,7 @@ const BUGS: readonly Mutant[] = [
         replace: "false",
       },
     ],
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards needed node replaced",
@@ -163,6 +180,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/members/goals.ts",
     find: "of givenUp(roster, outcome.roster)",
     replace: "of []",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards needed node dropped",
@@ -170,6 +188,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/members/steps.ts",
     find: "whyNeeded(view, member) === null",
     replace: "true",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards ready when restarted",
@@ -177,6 +196,7 @@ const BUGS: readonly Mutant[] = [
     file: READINESS,
     find: "plan.arrived?.includes(self) === false;",
     replace: "this.#hasStartedEmpty;",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards never ready",
@@ -184,6 +204,7 @@ const BUGS: readonly Mutant[] = [
     file: READINESS,
     find: "isNew && !hasArrived",
     replace: "!hasArrived",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards ready without copy",
@@ -191,6 +212,7 @@ const BUGS: readonly Mutant[] = [
     file: READINESS,
     find: "lacking === undefined",
     replace: "true",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards wrong option joins",
@@ -198,6 +220,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/startup/decide.ts",
     find: "shards: assignment.shards",
     replace: "shards: undefined",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards wrong option enters",
@@ -205,6 +228,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/library/replica/discovery/founding.ts",
     find: "otherShards !== null",
     replace: "false",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards full database forgets",
@@ -212,6 +236,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/store/database.ts",
     find: "table.rolledBack()",
     replace: "table.committed()",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards version early",
@@ -219,6 +244,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/copy.ts",
     find: "this.#view.plan.version,",
     replace: "99,",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards version stuck",
@@ -226,6 +252,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/copy.ts",
     find: "if (isUpgraded)",
     replace: "if (false)",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards zones ignored",
@@ -233,6 +260,7 @@ const BUGS: readonly Mutant[] = [
     file: PLACEMENT,
     find: "return zones[node]",
     replace: "return false",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards leaders piled",
@@ -240,6 +268,7 @@ const BUGS: readonly Mutant[] = [
     file: PLACEMENT,
     find: "ledBy(busy) - 2",
     replace: "ledBy(busy) - 99",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards target removed",
@@ -247,6 +276,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/next-change.ts",
     find: "leastVoters: wanted.length",
     replace: "leastVoters: 0",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards drain hasty",
@@ -254,7 +284,7 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "!absent.every(votes)",
     replace: "absent.length > 0",
-    search: "shard-trials",
+    caughtBy: { search: "shard-trials", check: "" },
   },
   {
     name: "shards window shut",
@@ -262,6 +292,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/mesh/multiplexer.ts",
     find: "channel.acknowledged = acknowledged;",
     replace: "",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards votes in one zone",
@@ -269,6 +300,7 @@ const BUGS: readonly Mutant[] = [
     file: STEP,
     find: "= nextVoter(voters, learners, zones)",
     replace: "= nextVoter(voters, learners, {})",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards backup partial",
@@ -276,6 +308,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/backups/backups.ts",
     find: "if (!caveats?.missing.includes(shard))",
     replace: "if (shard > 0 && !caveats?.missing.includes(shard))",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards backup unchecked",
@@ -284,7 +317,7 @@ const BUGS: readonly Mutant[] = [
     find: "objects.changes !== changes",
     replace: "false",
     // In the simulator, a cause and its result seldom fall between the second marks of two shards.
-    tests: "src/objects/shards/host/backup-values.test.ts",
+    caughtBy: { tests: "src/objects/shards/host/backup-values.test.ts" },
   },
   {
     name: "shards backup hasty",
@@ -293,6 +326,7 @@ const BUGS: readonly Mutant[] = [
     find: "await Promise.all(opened.map((stream) => stream.next()));",
     replace:
       "for (const stream of opened) { await stream.next(); const piece = stream.next(); await piece; const { next } = stream; stream.next = () => { stream.next = next; return piece; }; }",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards backup unlabelled",
@@ -300,6 +334,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/backups/backups.ts",
     find: "rows.caveats = caveats;",
     replace: "",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards salvage needs majority",
@@ -307,6 +342,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/backup-values.ts",
     find: "return asItIs(group);",
     replace: "return current(group);",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards salvage silent",
@@ -314,6 +350,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/backups/salvaging.ts",
     find: "return { stale, missing };",
     replace: "return { stale: [], missing };",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards salvage hasty",
@@ -321,6 +358,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/backups/salvaging.ts",
     find: "streams.options.requestTimeoutMs",
     replace: "0",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards restore empty",
@@ -328,6 +366,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/shards/host/copy-backups.ts",
     find: "if (restored === undefined)",
     replace: "if (true)",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards results astray",
@@ -335,6 +374,7 @@ const BUGS: readonly Mutant[] = [
     file: REGROUPING,
     find: "OWNERS[table](row)",
     replace: 'table === "results" ? row.id : OWNERS[table](row)',
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards restore repeats",
@@ -342,6 +382,7 @@ const BUGS: readonly Mutant[] = [
     file: REGROUPING,
     find: "number <= (this.#receipts.get(channel) ?? 0)",
     replace: "false",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards restore drops",
@@ -349,6 +390,7 @@ const BUGS: readonly Mutant[] = [
     file: REGROUPING,
     find: "number <= (this.#receipts.get(channel) ?? 0)",
     replace: "true",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards minority complete",
@@ -356,6 +398,7 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/offline/surviving-shard.ts",
     find: "!read.includes(voter)",
     replace: "false",
+    caughtBy: { search: "shards", check: "" },
   },
   {
     name: "shards one log saved",
@@ -363,11 +406,6 @@ const BUGS: readonly Mutant[] = [
     file: "src/objects/offline/surviving-shard.ts",
     find: "[...logs.values()], slot",
     replace: "[...logs.values()].slice(-1), slot",
+    caughtBy: { search: "shards", check: "" },
   },
 ];
-
-export const SHARD_MUTANTS: readonly Mutant[] = BUGS.map((bug) => ({
-  ...bug,
-  ...(bug.tests === undefined && { search: bug.search ?? "shards" }),
-  needsSqlite: true,
-}));

@@ -30,9 +30,10 @@ test("a failure caused by a planted bug shrinks to a scenario of a few lines", (
   const planted = plant(MUTANTS.find(({ name }) => name === "M13")!);
   const sound = plant(null);
   try {
-    const campaign = run(planted, "verify/mutants/until-broken.js", "0", "1", "40").out;
-    const { by, violation } = JSON.parse(campaign) as { by: string; violation: string };
-    const seed = by.replace("seed ", "");
+    const violationAt = (seed: string) =>
+      violationOf(run(planted, "verify/search/main.js", "--seed", seed).out);
+    const seed = Array.from({ length: 40 }, (_, i) => String(i + 1)).find(violationAt)!;
+    const violation = violationAt(seed)!;
     const file = join(planted.directory, "left.scenario");
     assert.equal(run(planted, "verify/search/main.js", "--seed", seed, "--shrink", file).status, 1);
     const again = run(planted, "verify/search/main.js", "--scenario", file);

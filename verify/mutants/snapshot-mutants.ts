@@ -11,6 +11,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: ACCEPTOR,
     find: "faulty, chosenUpTo, compactedUpTo }",
     replace: "faulty, chosenUpTo: compactedUpTo > 0 ? 0 : chosenUpTo, compactedUpTo }",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M21",
@@ -18,6 +19,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/compaction.ts",
     find: "if (start.spokenUpTo <= this.#wanted)",
     replace: "if (start.segment > 0)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M22",
@@ -32,6 +34,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
         replace: "async sync() { return;",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M24",
@@ -40,6 +43,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     find: "first.slot > newest.slot",
     replace: "first.slot < newest.slot",
     also: [{ file: MACHINE, find: "this.#files.all.at(-2)?.slot ?? 0", replace: "this.#held.slot" }],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M25",
@@ -47,6 +51,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: ACCEPTOR,
     find: "if (slot <= upTo)\n                this.votes.delete(slot);",
     replace: "this.votes.delete(slot);",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "M26",
@@ -55,6 +60,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     find: 'await space.allocate("the state", () => durable.commit(info.slot, meta));\n    await log.compact(info.slot);',
     replace:
       'await log.compact(info.slot);\n    await space.allocate("the state", () => durable.commit(info.slot, meta));',
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M27",
@@ -62,6 +68,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/persistence/record-committer.ts",
     find: "meta: meta.slice(),",
     replace: "meta: meta.slice(), slot: slot + 1,",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M28",
@@ -70,6 +77,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     find: "if (!this.sessions.execute(command))",
     replace:
       "if (!this.sessions.execute(command)) { this.#next += 1; this.#slotSteps = null; return; }\nif (false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M47",
@@ -77,6 +85,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/persistence/compactor.ts",
     find: "const isNeeded = isTombstone && main > this.#checkpointBase;",
     replace: "const isNeeded = false;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F2 snapshot",
@@ -84,6 +93,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/installing.ts",
     find: "if (slot > upTo)",
     replace: "if (slot > 0)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "F3 snapshot",
@@ -98,5 +108,6 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
         replace: "",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

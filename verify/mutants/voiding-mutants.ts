@@ -18,6 +18,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
         replace: "&& ballot >= p.acceptor.foundPromise",
       },
     ],
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "A8 promised",
@@ -26,6 +27,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     find: "if (m.ballot < p.acceptor.promised) {",
     replace: "if (m.ballot < p.acceptor.promised) {\n        voidsByHeartbeat(p, m, out);",
     also: [{ file: VOIDING, find: "assert(acceptor.promised === said.ballot,", replace: "assert(true," }],
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "A8 above",
@@ -33,6 +35,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/phase-one.ts",
     find: "let above = this.recoverUpTo;",
     replace: "return this.chosenUpTo;\n        let above = 0;",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "A8 below",
@@ -40,6 +43,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor.ts",
     find: "if (from <= above)",
     replace: "if (from > above)",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "A8 unsaid",
@@ -47,6 +51,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: VOIDING,
     find: 'out.records.push({ kind: "void", from: said.emptyAbove + 1, ballot: said.ballot });',
     replace: "",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "A8 for ever",
@@ -54,5 +59,6 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/renewing.ts",
     find: "if (!isPhase1Quorum(p.membership, covering))",
     replace: "if (covering.length >= 0)",
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

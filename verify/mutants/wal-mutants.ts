@@ -14,6 +14,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     find: "const promise = Math.max(this.#promised, this.#waitingPromise);",
     replace:
       "const promise = records.length > 0 ? this.#promised : Math.max(this.#promised, this.#waitingPromise);",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M8",
@@ -21,6 +22,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: RECOVERY,
     find: "if (missing <= 0)",
     replace: "if (missing < Infinity)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M8 unreadable",
@@ -29,6 +31,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     find: "bytes.fill(FILL, at, to);",
     replace: "bytes.fill(0, at, to);",
     also: [{ file: "src/library/wal/unreadable.ts", find: "holes.push({ from: at, to });", replace: "" }],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M23",
@@ -36,6 +39,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/identity.ts",
     find: "await disk.rename(temporary, name);\n    await disk.syncDirectory();",
     replace: "await disk.rename(temporary, name);",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M44",
@@ -43,6 +47,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/segment-files.ts",
     find: "file.sync(this.#timeSync(whenDone));",
     replace: "file.sync(() => whenDone(null));",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M45",
@@ -50,6 +55,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/record-codec.ts",
     find: "return to <= bytes.length && crc32(bytes, 0, header.offset + HEADER, to) === header.listCrc;",
     replace: "return to <= bytes.length;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M45 value",
@@ -61,6 +67,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
       { file: RECOVERY, find: "!== crc)", replace: "< 0)" },
       { file: "src/library/wal/log-reader.ts", find: "crc32(value) !== crc", replace: "crc < 0" },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M46",
@@ -68,6 +75,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/record-codec.ts",
     find: "if (readU32(bytes, at + 8) !== segment || readU32(bytes, at + 12) !== at)",
     replace: "if (at < 0)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F3",
@@ -76,6 +84,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     find: "return this.#pages.get(Math.floor(slot / PAGE))?.state[slot % PAGE] ?? NOTHING;",
     replace:
       "const found = this.#pages.get(Math.floor(slot / PAGE))?.state[slot % PAGE] ?? NOTHING;\n        return found === VOTE ? CHOSEN : found;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F3 commit",
@@ -83,6 +92,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/committer.ts",
     find: "if (log.syncedChosenUpTo >= executor.appliedUpTo) {",
     replace: "if (executor.appliedUpTo > 0) {",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F9",
@@ -90,6 +100,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: INDEX,
     find: "damaged(slot, ballot) {\n        if (this.state(slot) === CHOSEN)",
     replace: "damaged(slot, ballot) {\n        if (this.state(slot) !== NOTHING)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F9 untied",
@@ -97,6 +108,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: RECOVERY,
     find: "this.index.lost(LAST_SLOT);",
     replace: "",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F10",
@@ -107,6 +119,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     also: [
       { file: "src/library/wal/open-log.ts", find: "opening === null ? 0 : end.restates", replace: "0" },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F11",
@@ -116,6 +129,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     replace: `if (outbox.isUrgent && outbox.promise === 0 && outbox.records.length === 0)
             this.#sendAll(outbox.releaseAfterSync({ turn: this.turns }));
         else if (waits) {`,
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F12",
@@ -130,6 +144,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
         replace: "done(null);",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F29",
@@ -144,6 +159,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
         replace: "this.#onFailed(error);",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F23 doubt",
@@ -151,6 +167,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: RECOVERY,
     find: "this.#isUnsynced(pending.at(-1)))",
     replace: "this.#isUnsynced(pending.at(-1)) && false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "F23 cut",
@@ -165,5 +182,6 @@ export const WAL_MUTANTS: readonly Mutant[] = [
         replace: "if (crc32(bytes, 0, offset, offset + length) !== crc)\n                return true;",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

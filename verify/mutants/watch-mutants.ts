@@ -18,6 +18,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
         replace: "if (isTombstone)",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 split",
@@ -25,6 +26,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/watch/history-slice.ts",
     find: "return this.#at.main > this.#main || !this.#continues();",
     replace: "return true;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 repeated",
@@ -32,6 +34,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "Math.max(start, FIRST_REVISION + 1)",
     replace: "Math.max(start - 1, FIRST_REVISION + 1)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 skipped",
@@ -39,6 +42,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "watch.next = batch.firstRevision;",
     replace: "watch.next = upTo + 1;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 compacted",
@@ -46,6 +50,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "if (watch.next >= compactRevision)",
     replace: "watch.next = Math.max(watch.next, compactRevision);\nif (true)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 progress",
@@ -53,6 +58,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "if (!isCurrent || watch.progressFrom > this.#toldUpTo)",
     replace: "if (false)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 future",
@@ -60,6 +66,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "Math.max(start, FIRST_REVISION + 1)",
     replace: "Math.min(Math.max(start, FIRST_REVISION + 1), revision + 1)",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 snapshot",
@@ -67,6 +74,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "watch.next = Math.max(watch.next, this.#toldUpTo + 1);",
     replace: "watch.next = Math.max(2, this.#now().store.compactRevision);",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "M48 installed",
@@ -74,5 +82,6 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "watch.next = Math.max(watch.next, this.#toldUpTo + 1);",
     replace: "watch.next = this.revision + 1;",
+    caughtBy: { search: "cluster", check: "" },
   },
 ];

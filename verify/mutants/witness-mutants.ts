@@ -8,6 +8,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/leadership.ts",
     find: "isWitness(p, p.self) || ((election.isLeaving",
     replace: "((election.isLeaving",
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "W1 disk",
@@ -16,6 +17,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     find: 'out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
     replace:
       'if (p.membership.witness !== p.self) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
+    caughtBy: { search: "walks", check: "" },
   },
   {
     name: "E6 stranger",
@@ -23,6 +25,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/leadership.ts",
     find: " || m.chosenUpTo > p.learner.chosenUpTo;",
     replace: ";",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "V3 witness",
@@ -39,6 +42,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
         replace: "if ((isSettled || !view.membership.witness) && next !== undefined &&",
       },
     ],
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "W2 never",
@@ -46,6 +50,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/witnessing.ts",
     find: "p.asksWitness = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);",
     replace: "p.asksWitness = false;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "W3 early",
@@ -53,6 +58,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/engine/witness-keeper.ts",
     find: "const upTo = Math.min(executor.appliedUpTo, ...holders.map((holder) => core.syncedUpTo(holder)));",
     replace: "const upTo = executor.appliedUpTo;",
+    caughtBy: { search: "cluster", check: "" },
   },
   {
     name: "W4 gone",
@@ -61,6 +67,6 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     find: "info.slot <= told.upTo",
     replace: "info.slot > 0",
     // Only one seed in hundreds shows it.
-    tests: "test/cluster/witness.test.ts",
+    caughtBy: { tests: "test/cluster/witness.test.ts" },
   },
 ];

@@ -2,8 +2,8 @@
 import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import type { ArchiveCheck } from "../archive/archive-check.js";
+import { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
-import { Dice } from "../server/world/dice.js";
 import { RunLog } from "../server/world/run-log.js";
 import { drawSettings, nameOf, type Settings } from "../server/world/settings.js";
 import { Site } from "../server/world/site.js";

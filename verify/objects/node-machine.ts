@@ -20,7 +20,7 @@ import { driver } from "../../src/sqlite/machines-for-tests.js";
 import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import type { ArchiveCheck } from "../archive/archive-check.js";
-import { Dice } from "../server/world/dice.js";
+import { Dice } from "../dice.js";
 import { Machine } from "../server/world/machine.js";
 import { Process } from "../server/world/process.js";
 import type { Site } from "../server/world/site.js";

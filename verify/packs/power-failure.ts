@@ -1,7 +1,7 @@
 // What a power failure during a commit may leave of a database in WAL mode.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { PAGE_BYTES } from "../../src/sqlite/shared/native/connection.js";
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 
 export interface Image {
   readonly file: Buffer;

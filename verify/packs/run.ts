@@ -12,8 +12,8 @@ import type { PackSettings } from "../../src/objects/store/packs.js";
 import { ObjectStore } from "../../src/objects/store/store.js";
 import { type Row, rowOf } from "../../src/objects/store/table.js";
 import { failingDriver } from "../../src/sqlite/machines-for-tests.js";
+import { Dice } from "../dice.js";
 import { injects, trace } from "../search/current-run.js";
-import { Dice } from "../server/world/dice.js";
 import { imageOf, tornCheckpoint, tornLog, writeImage } from "./power-failure.js";
 
 export const SITUATIONS = [

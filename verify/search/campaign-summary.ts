@@ -5,7 +5,11 @@ import { type Demands, type Sums, shortcomings } from "./campaign-sums.js";
 const SHOWN_VIOLATIONS = 20;
 const SHOWN_RAREST = 10;
 
-export function summaryOf({ name, first, last, next, sums }: CampaignState, demands: Demands): string {
+export function summaryOf(
+  { name, first, last, next, sums }: CampaignState,
+  demands: Demands,
+  scenario?: string,
+): string {
   const { seeds, seconds, cpuSeconds, slowest, broken } = sums;
   const range = `${first}-${last ?? Math.max(first, next - 1)}`;
   return [
@@ -18,8 +22,14 @@ export function summaryOf({ name, first, last, next, sums }: CampaignState, dema
     ...reachability(sums, demands),
     ...shortcomings(sums, demands),
     `${seeds - broken.length} passed, ${broken.length} failed`,
-    ...broken.slice(0, SHOWN_VIOLATIONS).map(({ seed }) => `replay: ${replayOf(name, `--seed ${seed}`)}`),
+    ...broken
+      .slice(0, SHOWN_VIOLATIONS)
+      .map(({ seed }) => `replay: ${replayOf(name, optionsForSeed(seed, scenario))}`),
   ].join("\n");
+}
+
+export function optionsForSeed(seed: number, scenario: string | undefined): string {
+  return scenario === undefined ? `--seed ${seed}` : `--scenario ${scenario} --seed ${seed}`;
 }
 
 export function replayOf(name: string, options: string): string {

@@ -90,7 +90,7 @@ export class Campaign {
       for (const timer of timers) clearInterval(timer);
     }
     this.#save();
-    console.log(summaryOf(this.#state, this.#demands));
+    console.log(summaryOf(this.#state, this.#demands, this.#options.scenario));
     await this.#shrinkFirstFailures();
     if (sums.broken.length > 0 || shortcomings(sums, this.#demands).length > 0) return 1;
     if (!this.#stopped.signal.aborted) return 0;
@@ -114,10 +114,10 @@ export class Campaign {
   }
 
   #shrinkFirstFailures(): Promise<void> {
-    const { name, failures } = this.#options;
+    const { name, scenario, failures } = this.#options;
     const orders = this.#state.sums.broken.slice(0, SHRUNK_VIOLATIONS).map(({ seed }): Order => {
       const file = join(failures, `${name}-${seed}.scenario`);
-      return { kind: "shrink", name, seed, seconds: SHRINK_SECONDS, file };
+      return { kind: "shrink", name, seed, scenario, seconds: SHRINK_SECONDS, file };
     });
     if (orders.length > 0) console.log(`shrinking ${orders.length}, for at most ${SHRINK_SECONDS} s each`);
     return this.#onWorkers(
@@ -146,7 +146,7 @@ export class Campaign {
     const seed = this.#take();
     if (seed === null) return null;
     this.#running.add(seed);
-    return { kind: "run", name: this.#options.name, seed };
+    return { kind: "run", name: this.#options.name, seed, scenario: this.#options.scenario };
   }
 
   #add(result: SeedResult): void {

@@ -1,5 +1,6 @@
 // `npm run sim -- NAME`: the runner of all searches in `searches.ts`. Exit status: 0 if all runs passed, 1 if one
 // failed (with the command that replays it), 2 for wrong usage.
+
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -7,11 +8,13 @@ import { fileURLToPath } from "node:url";
 import { CommanderError } from "commander";
 import { CommandFailed } from "../../src/cli/failures.js";
 import { ROOT } from "../../test/support/checkout.js";
+import { NO_SCENARIO } from "../scenario.js";
 import { Campaign } from "./campaign.js";
 import { HAS_SQLITE } from "./has-sqlite.js";
-import { readOptions, USAGE } from "./options.js";
+import { readOptions, refuse, USAGE } from "./options.js";
 import { runsOf, SEARCHES, seeded } from "./searches.js";
 import { runOne } from "./single-run.js";
+import { scenarioFor, situationsOf } from "./try-seed.js";
 
 const PROGRAM = fileURLToPath(import.meta.url);
 const STOPS = ["SIGINT", "SIGTERM"] as const;
@@ -19,15 +22,23 @@ const STOPS = ["SIGINT", "SIGTERM"] as const;
 /** Returns the exit status. */
 async function main(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
-  const { name, suite, seed, scenario, check } = options;
+  const { name, suite, seed, scenario, scenarioFile, check } = options;
   if (suite !== undefined) return runSuite(runsOf(suite, options.time), options.list === true);
   if (check !== undefined) return (await import("../sim/cli/check-file.js")).checkFile(check);
-  if (options.show) return (await import("../sim/cli/show-seed.js")).showSeed(seed!).then(() => 0);
   const { needsSqlite, load } = seeded(name);
   if (needsSqlite && !HAS_SQLITE) return runNode([join(ROOT, "scripts/with-sqlite.js"), PROGRAM, ...args]);
   const search = await load(options);
-  const isSingle = seed !== undefined || scenario !== undefined;
-  return isSingle ? runOne(search, options) : new Campaign(search, options).run();
+  const scenarios = [NO_SCENARIO, ...Object.keys(search.scenarios ?? {})];
+  if (scenario !== undefined && !scenarios.includes(scenario))
+    refuse(`the search ${name} has no scenario ${scenario}: choose one of ${scenarios.join(", ")}`);
+  if (options.show) {
+    const { showSeed } = await import("../sim/cli/show-seed.js");
+    return showSeed(seed!, (shown) => scenarioFor(search, shown, scenario)).then(() => 0);
+  }
+  if (seed !== undefined || scenarioFile !== undefined) return runOne(search, options);
+  // One scenario cannot reach everything.
+  const situations = scenario === undefined ? situationsOf(search) : [];
+  return new Campaign({ situations, fullCampaign: search.fullCampaign }, options).run();
 }
 
 /** Stops at the first search that fails. */

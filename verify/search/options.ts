@@ -1,6 +1,8 @@
 // The command line of `npm run sim`.
+
 import { availableParallelism } from "node:os";
 import { Command, CommanderError, InvalidArgumentError, Option } from "commander";
+import { NO_SCENARIO } from "../scenario.js";
 import type { ScenarioFiles } from "../sim/cli/search.js";
 import { isSeeded, SEARCHES, type SeededName, SUITES, type Suite, seeded } from "./searches.js";
 
@@ -10,6 +12,8 @@ const USUAL_SEARCH = "cluster";
 
 export interface Options extends ScenarioFiles {
   readonly name: SeededName;
+  /** For all seeds. By default, they take the scenarios in turn. */
+  readonly scenario?: string;
   readonly seeds?: readonly [number, number];
   readonly hours?: number;
   readonly workers: number;
@@ -49,7 +53,10 @@ export function readOptions(args: readonly string[]): Options {
   if (!SEARCHES.has(name)) refuse(`unknown search ${name}: choose one of ${[...SEARCHES.keys()].join(", ")}`);
   if (!isSeeded(name)) refuse(`${name} has options of its own: put its name before them`);
   const options = { ...program.opts<Options>(), name };
-  const given = (flags: readonly Flag[]): Flag[] => flags.filter((flag) => options[flag] !== undefined);
+  // Beside seeds, --scenario has the name of a scenario. Alone, it has a file, which brings its own seed.
+  const hasSeeds = (options.seed ?? options.seeds ?? options.hours) !== undefined;
+  const given = (flags: readonly Flag[]): Flag[] =>
+    flags.filter((flag) => options[flag] !== undefined && !(flag === "scenario" && hasSeeds));
   if (args.length === 0) refuse("name a search or a suite: --help lists them");
   if (options.suite !== undefined && program.args.length > 0) refuse("name either a search or a suite");
   if (given(MODES).length > 1) refuse(`use only one of --${given(MODES).join(" and --")}`);
@@ -57,13 +64,15 @@ export function readOptions(args: readonly string[]): Options {
     const [flag] = given(flags);
     if (flag !== undefined && given(modes).length === 0) refuse(`--${flag} needs --${modes.join(" or --")}`);
   }
-  const [foreign] = given(seeded(name).hasScenarios ? ["faults"] : OF_SCENARIOS);
+  const [foreign] = given(seeded(name).hasScenarioFiles ? ["faults"] : OF_SCENARIOS);
+  if (foreign === "scenario") refuse("--scenario needs --seed, --seeds or --hours");
   if (foreign !== undefined) refuse(`the search ${name} has no --${foreign}`);
   if (options.show && name !== USUAL_SEARCH) refuse(`the search ${name} has no --show`);
-  return options;
+  if (options.scenario === undefined || hasSeeds) return options;
+  return { ...options, scenario: NO_SCENARIO, scenarioFile: options.scenario };
 }
 
-function refuse(sentence: string): never {
+export function refuse(sentence: string): never {
   throw new CommanderError(2, "synod.usage", sentence);
 }
 
@@ -92,8 +101,14 @@ function commandLine(): Command {
         .argParser(faultNumbers)
         .conflicts("shrink"),
     )
-    .optionsGroup("Scenarios, which cluster and leases have in place of --faults:")
-    .option("--scenario <file>", "run a scenario file")
+    .optionsGroup("Scenarios (by default, even seeds take them in turn):")
+    .addOption(
+      new Option(
+        "--scenario <name>",
+        "give it to all seeds, or none; without seeds, run a scenario file",
+      ).conflicts("state"),
+    )
+    .optionsGroup("Scenario files, which cluster and leases have in place of --faults:")
     .option("--save <file>", "write the run's faults and operations as a scenario")
     .option("--history <file>", "write the clients' requests and responses as JSON lines")
     .option("--check <file>", "check whether such a history is linearizable")

@@ -1,4 +1,5 @@
 // What a search gives the runner: a way to run one seed, and what its runs must come across.
+import type { Scenarios } from "../scenario.js";
 
 export interface Outcome {
   /** Its message begins with the name of the invariant, if that has one. Null if the run has passed. */
@@ -14,8 +15,10 @@ export interface Outcome {
 
 export interface ShrinkOrder {
   readonly seed: number;
+  /** By default, the one whose turn it is. */
+  readonly scenario?: string | undefined;
   readonly seconds: number;
-  /** Where a search that has scenarios writes the shrunk one. */
+  /** Where a search that has scenario files writes the shrunk one. */
   readonly file: string;
 }
 
@@ -27,6 +30,7 @@ export interface Shrunk {
 
 export interface Search {
   readonly situations: readonly string[];
+  readonly scenarios?: Scenarios;
   /** A campaign with this many seeds fails unless it has reached every situation. */
   readonly fullCampaign: number;
   /** A rejection counts as a failure. */

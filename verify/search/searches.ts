@@ -25,7 +25,11 @@ interface Listing {
 }
 
 interface Seeded extends Listing {
-  readonly hasScenarios?: true;
+  /** Its own folder, and those of other searches from which it imports. */
+  readonly folders: readonly string[];
+  readonly hasScenarioFiles?: true;
+  /** For a search whose seeds are so short that a planted bug may take more of them than usual. */
+  readonly maxSeedsPerBug?: number;
   /** Only on demand, since a search may need a driver that this Node.js lacks. */
   load(files?: ScenarioFiles): Promise<Search>;
 }
@@ -46,61 +50,79 @@ function newSeeds(count: number): string {
 const SEEDED = {
   cluster: {
     what: "the protocol, the log and the store on five replicas, under all faults",
+    folders: ["verify/sim"],
     load: async (files) => (await import("../sim/cli/search.js")).clusterSearch({ ...files, leases: false }),
-    hasScenarios: true,
+    hasScenarioFiles: true,
     suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-400"], nightly: ["--hours 1"] },
   },
   leases: {
     what: "the same with leader leases, and clocks that drift up to the bound",
+    folders: ["verify/sim"],
     load: async (files) => (await import("../sim/cli/search.js")).clusterSearch({ ...files, leases: true }),
-    hasScenarios: true,
+    hasScenarioFiles: true,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-30"], nightly: ["--hours 0.5"] },
+  },
+  walks: {
+    what: "the bare core of the protocol, with any order of messages, crashes and leaders",
+    folders: ["verify/sim", "verify/walks", "test/core"],
+    load: async () => (await import("../walks/search.js")).search,
+    maxSeedsPerBug: 2000,
+    suites: {},
   },
   server: {
     what: "the whole member of the etcd server, with features drawn at random",
+    folders: ["verify/archive", "verify/server", "verify/sim"],
     load: async () => (await import("../server/search.js")).search,
     suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-300"], nightly: [newSeeds(5000)] },
   },
   client: {
     what: "synod/client against that server",
+    folders: ["verify/client", "verify/server", "verify/sim"],
     load: async () => (await import("../client/search.js")).search,
     suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-80"], nightly: [newSeeds(2000)] },
   },
   deploys: {
     what: "a jsonMachine with edited commands and wrong clocks",
+    folders: ["verify/deploys", "verify/server", "verify/sim"],
     load: async () => (await import("../deploys/search.js")).search,
     suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-300"], nightly: [newSeeds(3000)] },
   },
   archive: {
     what: "the archive of the log, beside restored and copied clusters",
+    folders: ["verify/archive"],
     load: async () => (await import("../archive/search.js")).search,
     suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-200"], nightly: [newSeeds(5000)] },
   },
   store: {
     what: "the server's store on real lmdb, against a model",
+    folders: ["verify/sim", "verify/store"],
     load: async () => (await import("../store/search.js")).search,
     usesRealTime: true,
     suites: { check: ["--seeds 1-100"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
   "store-crashes": {
     what: "a power failure before each sync of a defragmentation",
+    folders: ["verify/chaos", "verify/crash-states"],
     load: async () => (await import("../crash-states/store/search.js")).search,
     usesRealTime: true,
     suites: { ci: ["--seeds 1-2"], nightly: [newSeeds(50)] },
   },
   database: {
     what: "openDatabase against native SQLite",
+    folders: ["verify/archive", "verify/database", "verify/sqlite"],
     load: async () => (await import("../database/sql/search.js")).search,
     needsSqlite: true,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-20"], nightly: [newSeeds(1000)] },
   },
   pages: {
     what: "its replicated file against an array of bytes",
+    folders: ["verify/database"],
     load: async () => (await import("../database/pages/search.js")).search,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-20"], nightly: [newSeeds(1000)] },
   },
   sqlite: {
     what: "named commands and createDatabase against plain SQLite",
+    folders: ["verify/sqlite"],
     load: async () => (await import("../sqlite/search.js")).search,
     needsSqlite: true,
     suites: {
@@ -114,12 +136,14 @@ const SEEDED = {
   },
   sessions: {
     what: "only the part of sqlite that has createDatabase",
+    folders: ["verify/sqlite"],
     load: async () => (await import("../sqlite/sessions/search.js")).search,
     needsSqlite: true,
     suites: {},
   },
   objects: {
     what: "objects against a model",
+    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim"],
     load: async () => (await import("../objects/search.js")).search,
     needsSqlite: true,
     suites: {
@@ -131,6 +155,7 @@ const SEEDED = {
   },
   shards: {
     what: "the same with shards, on nodes that come and go",
+    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim"],
     load: async () => (await import("../objects/shards/search.js")).search,
     needsSqlite: true,
     suites: {
@@ -142,12 +167,14 @@ const SEEDED = {
   },
   "shard-trials": {
     what: "a new sharded cluster under a single fault, such as a full disk or a lost zone",
+    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim"],
     load: async () => (await import("../objects/shards/trial-search.js")).search,
     needsSqlite: true,
     suites: { ci: ["--seeds 1-60"], nightly: [newSeeds(1000)] },
   },
   packs: {
     what: "the database of objects against a map",
+    folders: ["verify/packs"],
     load: async () => (await import("../packs/search.js")).search,
     needsSqlite: true,
     suites: {
@@ -205,6 +232,13 @@ export function isSeeded(name: string): name is SeededName {
 
 export function seeded(name: SeededName): Seeded {
   return SEEDED[name];
+}
+
+/** Whether a file outside src/ can change the runs of a search. All of them use the runner and the dice. */
+export function isPartOfSearch(name: SeededName, path: string): boolean {
+  if (path.endsWith(".test.ts")) return false;
+  const folders = [...seeded(name).folders, "verify/search"];
+  return /^verify\/[^/]+$/.test(path) || folders.some((folder) => path.startsWith(`${folder}/`));
 }
 
 /** The arguments of `npm run sim` for each run of a suite. `time` keeps only the searches with that kind of time. */

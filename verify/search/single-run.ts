@@ -8,13 +8,13 @@ import { trySeed } from "./try-seed.js";
 
 const SHRINK_SECONDS = 120;
 
-/** Returns the exit status. A scenario has its own seed. */
+/** Returns the exit status. A scenario file has its own seed. */
 export async function runOne(search: Search, options: Options): Promise<number> {
-  const { name, seed = 0, scenario, faults, shrink, failures } = options;
+  const { name, seed = 0, scenario, scenarioFile, faults, shrink, failures } = options;
   const trace = options.trace && ((line: string) => console.log(line));
-  const { violation, evidence, details } = await trySeed(search, seed, { trace, faults });
+  const { violation, evidence, details } = await trySeed(search, seed, { scenario, trace, faults });
   console.log(JSON.stringify({ seed, violation, ...details }));
-  const title = scenario ?? `seed ${seed}`;
+  const title = scenarioFile ?? `seed ${seed}`;
   if (violation === null) {
     if (shrink !== undefined) console.error(`${title} does not fail, so there is nothing to shrink`);
     return 0;
@@ -26,8 +26,8 @@ export async function runOne(search: Search, options: Options): Promise<number> 
   }
   console.error(`shrinking it for at most ${SHRINK_SECONDS} s`);
   const file =
-    shrink === true ? join(failures, `${scenario ? "shrunk" : `${name}-${seed}`}.scenario`) : shrink;
-  const { summary, replay } = await shrinkSeed(search, { seed, seconds: SHRINK_SECONDS, file });
+    shrink === true ? join(failures, `${scenarioFile ? "shrunk" : `${name}-${seed}`}.scenario`) : shrink;
+  const { summary, replay } = await shrinkSeed(search, { seed, scenario, seconds: SHRINK_SECONDS, file });
   console.error(`${summary}: ${replayOf(name, replay)}`);
   return 1;
 }

@@ -1,7 +1,9 @@
 // Runs one seed of any search. Campaigns, single runs, shrinking and planted bugs all come through here.
+
 import { performance } from "node:perf_hooks";
 import { inspect } from "node:util";
 import { messageOf } from "../../src/base/thrown.js";
+import { inScenario, type Scenario, scenarioNamed, scenarioOfSeed } from "../scenario.js";
 import { type Directions, directed } from "./current-run.js";
 import type { Outcome, Search } from "./search.js";
 
@@ -24,14 +26,16 @@ export interface SeedResult extends Omit<Outcome, "failure" | "reached"> {
 export async function trySeed(
   search: Search,
   seed: number,
-  directions: Directions = {},
+  { scenario: name, ...directions }: Directions & { readonly scenario?: string | undefined } = {},
 ): Promise<SeedResult> {
   const begun = performance.now();
+  const fixed = new Set<string>();
+  const run = (): Promise<Outcome> => directed(directions, () => unlessStuck(search.run(seed)));
   const {
     failure,
     reached = [],
     ...rest
-  } = await directed(directions, () => unlessStuck(search.run(seed))).catch(
+  } = await inScenario(scenarioFor(search, seed, name), run, fixed).catch(
     (error: Error): Outcome => ({ failure: error }),
   );
   return {
@@ -39,9 +43,24 @@ export async function trySeed(
     seed,
     violation: failure === null ? null : messageOf(failure),
     evidence: failure === null ? "" : inspect(failure),
-    reached: [...reached],
+    reached: [...reached, ...[...fixed].map(situationOfChoice)],
     ms: performance.now() - begun,
   };
+}
+
+/** Without a name, the scenario whose turn it is. */
+export function scenarioFor({ scenarios = {} }: Search, seed: number, name?: string): Scenario {
+  return scenarioNamed(scenarios, name ?? scenarioOfSeed(scenarios, seed));
+}
+
+/** A full campaign must also come to every choice that a scenario names, so a misspelled one does not go unnoticed. */
+export function situationsOf({ situations, scenarios = {} }: Search): string[] {
+  const choices = new Set(Object.values(scenarios).flatMap(Object.keys));
+  return [...situations, ...[...choices].map(situationOfChoice)];
+}
+
+function situationOfChoice(choice: string): string {
+  return `a scenario fixes the choice ${choice}`;
 }
 
 function unlessStuck(run: Promise<Outcome>): Promise<Outcome> {

@@ -6,11 +6,18 @@ import { shrinkSeed } from "./shrink-seed.js";
 import { trySeed } from "./try-seed.js";
 
 export type Order =
-  | { readonly kind: "run"; readonly name: SeededName; readonly seed: number }
+  | {
+      readonly kind: "run";
+      readonly name: SeededName;
+      readonly seed: number;
+      readonly scenario: string | undefined;
+    }
   | ({ readonly kind: "shrink"; readonly name: SeededName } & ShrinkOrder);
 
 // An error that escapes from a run ends the campaign.
 answerOrders(async (order: Order) => {
   const search = await seeded(order.name).load();
-  return order.kind === "run" ? trySeed(search, order.seed) : shrinkSeed(search, order);
+  return order.kind === "run"
+    ? trySeed(search, order.seed, { scenario: order.scenario })
+    : shrinkSeed(search, order);
 });

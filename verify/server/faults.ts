@@ -1,8 +1,9 @@
 // The faults of a run. They stay within what the cluster is meant to survive, or else within what G5 assumes: one disk
 // always survives, and a DNS that lies never hides the cluster from enough empty machines to form another.
+
+import type { Dice } from "../dice.js";
 import { injects } from "../search/current-run.js";
 import type { Operator } from "./operator.js";
-import type { Dice } from "./world/dice.js";
 import type { Machine } from "./world/machine.js";
 import type { Dns, Site } from "./world/site.js";
 

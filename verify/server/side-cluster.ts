@@ -1,8 +1,8 @@
 // For the scenarios that have a cluster of their own, because the checks of the main run know only one history.
 import { bytesOfLatin1, latin1OfBytes } from "../../src/base/latin1.js";
 import { memberIdOf } from "../../src/server/etcd/calls/member-id.js";
+import type { Dice } from "../dice.js";
 import { CLUSTER, type Client, ifRefused, KV } from "./clients/client.js";
-import type { Dice } from "./world/dice.js";
 import type { Machine } from "./world/machine.js";
 import type { RunLog } from "./world/run-log.js";
 import type { Settings } from "./world/settings.js";

@@ -3,9 +3,9 @@
 // these writes (G12), and only a later one may lose its place.
 import { allKnow, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { OUSTED_NAME } from "../../src/library/replica/health/ousted-file.js";
+import { Dice } from "../dice.js";
 import { Client } from "./clients/client.js";
 import { keysAt, putKey, replaceMember, siteOf } from "./side-cluster.js";
-import { Dice } from "./world/dice.js";
 import { Machine } from "./world/machine.js";
 import type { RunLog } from "./world/run-log.js";
 import { drawSettings, nameOf, type Settings } from "./world/settings.js";

@@ -5,8 +5,8 @@
 import assert from "node:assert/strict";
 import { MachineMismatch, Unavailable } from "../../src/index.js";
 import { type TestCluster, testCluster } from "../../src/testing/index.js";
+import { Dice } from "../dice.js";
 import { injects } from "../search/current-run.js";
-import { Dice } from "../server/world/dice.js";
 import { Reference } from "./reference.js";
 import {
   ASSIGN_TASKS,

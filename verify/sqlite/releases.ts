@@ -2,7 +2,7 @@
 // running one twice, skipping one or running it without its foreign keys shows in the data.
 import { type SqlDatabase, sqliteMachine } from "../../src/sqlite/index.js";
 import { driver } from "../../src/sqlite/machines-for-tests.js";
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 import { textOf } from "./steps.js";
 
 export interface Migration {

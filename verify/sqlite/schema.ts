@@ -1,5 +1,5 @@
 // A random schema, and random migrations of it, as people and their tools write them.
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 
 const ACTIONS = ["CASCADE", "CASCADE", "SET NULL", "SET DEFAULT", "RESTRICT", "NO ACTION"];
 const KEYS = ["INTEGER PRIMARY KEY", "INTEGER PRIMARY KEY AUTOINCREMENT", "INT NOT NULL PRIMARY KEY"];

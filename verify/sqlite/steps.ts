@@ -1,6 +1,6 @@
 // Random commands for a `Schema`, as data, so that a replica and SQLite alone can execute the same.
 import type { SqlValue } from "../../src/sqlite/index.js";
-import type { Dice } from "../server/world/dice.js";
+import type { Dice } from "../dice.js";
 import type { Schema } from "./schema.js";
 
 export interface Statement {

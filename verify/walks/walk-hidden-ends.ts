@@ -1,8 +1,10 @@
 // In some walks, a few logs lose their ends, so that these replicas cannot tell what they voted for (A4). The others
 // always form a phase-1 quorum, so one of them has an intact copy of every chosen value, and they can elect a leader.
-import { Random } from "../../src/base/random.js";
+
+import type { Random } from "../../src/base/random.js";
 import type { ReplicaId } from "../../src/paxos/terms/ballot.js";
 import type { Cluster } from "../../test/core/cluster.js";
+import { streamOf } from "../dice.js";
 import { kill } from "./walk-healing.js";
 import type { Log } from "./walk-traffic.js";
 
@@ -23,7 +25,7 @@ export class HiddenEnds {
 
   /** Uses its own random generator, so that other walks are not affected. */
   constructor(cluster: Cluster, seed: number, log: Log) {
-    const random = new Random(seed + 2 ** 35);
+    const random = streamOf(seed, "hidden ends");
     const { ids, memberships } = cluster;
     this.#cluster = cluster;
     this.#random = random;

@@ -1,9 +1,11 @@
 // In some walks the members change again and again, while everything else happens as well. A new membership may be any
 // set of replicas, but those whose logs may lose their ends never decide alone.
-import { Random } from "../../src/base/random.js";
+
+import type { Random } from "../../src/base/random.js";
 import type { ReplicaId } from "../../src/paxos/terms/ballot.js";
 import { type Membership, majorityOf, withWitness } from "../../src/paxos/terms/membership.js";
 import type { Cluster } from "../../test/core/cluster.js";
+import { streamOf } from "../dice.js";
 import type { Log } from "./walk-traffic.js";
 
 /** The chance per step. */
@@ -21,7 +23,7 @@ export class Moves {
   /** Uses its own random generator, so that other walks are not affected. */
   constructor(cluster: Cluster, seed: number, victims: ReadonlySet<ReplicaId>, log: Log) {
     this.#cluster = cluster;
-    this.#random = new Random(seed + 2 ** 36);
+    this.#random = streamOf(seed, "members");
     this.#log = log;
     const hasLearners = cluster.ids.length > cluster.memberships.first.voters.length;
     this.#pace = hasLearners ? PACES[this.#random.below(PACES.length)]! : 0;

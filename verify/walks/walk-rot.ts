@@ -1,11 +1,12 @@
 // In some walks, the states of a few or most replicas differ from some slot on. A replica may be fenced for its state
 // only if its digest differs from one on which a majority of the voters agrees (F14). So while only a minority is
 // wrong, the others are never fenced, however alike the wrong states are and whoever leads.
+
 import assert from "node:assert/strict";
-import { Random } from "../../src/base/random.js";
 import type { ReplicaId, Slot } from "../../src/paxos/terms/ballot.js";
 import type { Notice } from "../../src/paxos/terms/outbox.js";
 import type { Cluster } from "../../test/core/cluster.js";
+import { streamOf } from "../dice.js";
 import { InvariantBroken } from "../sim/observer/ghost.js";
 
 const SHARE = 0.15;
@@ -35,7 +36,7 @@ export class Rot {
 
   /** Uses its own random generator, so that other walks are not affected. */
   constructor(cluster: Cluster, seed: number) {
-    const random = new Random(seed + 2 ** 34);
+    const random = streamOf(seed, "rot");
     const { ids } = cluster;
     this.#cluster = cluster;
     const isChanging = ids.length > cluster.memberships.first.voters.length;

@@ -1,11 +1,13 @@
 // A seeded random walk: any message may be delivered, lost, duplicated or late, replicas crash between any two writes,
 // links break, leaders are deposed and may not notice, and callers propose and read. Then everything heals (E2).
+
 import { Random } from "../../src/base/random.js";
 import { ballotAbove, type ReplicaId } from "../../src/paxos/terms/ballot.js";
 import { type Membership, majorityOf, withWitness } from "../../src/paxos/terms/membership.js";
 import type { CoreSizes } from "../../src/paxos/terms/sizes.js";
 import { sameValue } from "../../src/paxos/terms/value.js";
 import { Cluster } from "../../test/core/cluster.js";
+import { streamOf } from "../dice.js";
 import type { Ghost } from "../sim/observer/ghost.js";
 import { drawReplicaSizes } from "../sizes.js";
 import { type Asked, healForGood, kill, lifeOf } from "./walk-healing.js";
@@ -43,13 +45,13 @@ const SWARM = [0, 1, 2, 6];
 
 /** In some clusters, one replica is a witness. Its own dice leave everything else in the walk as it is. */
 function witnessOf(seed: number, replicas: number): ReplicaId | undefined {
-  const random = new Random(seed + 2 ** 35);
+  const random = streamOf(seed, "witness");
   return replicas >= 3 && random.below(4) === 0 ? 1 + random.below(replicas) : undefined;
 }
 
 /** In most walks, promises and values are split into small parts. */
 function sizesOf(seed: number): CoreSizes | undefined {
-  const random = new Random(seed + 2 ** 45);
+  const random = streamOf(seed, "sizes");
   return random.below(4) > 0 ? drawReplicaSizes(random) : undefined;
 }
 

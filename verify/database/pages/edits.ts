@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { BLOCK_BYTES } from "../../../src/database/pages/blocks.js";
 import type { ByteFile } from "../../../src/database/pages/files/scratch-file.js";
-import type { Dice } from "../../server/world/dice.js";
+import type { Dice } from "../../dice.js";
 
 const MOST_BYTES = 30 * BLOCK_BYTES;
 

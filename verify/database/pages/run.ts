@@ -18,8 +18,8 @@ import { isRetired, readShared } from "../../../src/database/pages/state/shared-
 import { StateClosed, StateCorrupt } from "../../../src/library/machine/machine.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
+import { type Dice, streamOf } from "../../dice.js";
 import { trace } from "../../search/current-run.js";
-import { Dice } from "../../server/world/dice.js";
 import { FAULT_SITUATIONS, Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import {
   checkLog,
@@ -60,7 +60,7 @@ export class PagesRun {
   #isOver = false;
 
   constructor(seed: number) {
-    this.#dice = new Dice(seed + 2 ** 32);
+    this.#dice = streamOf(seed, "workload");
     const onStart = (life: PageLife): void => watchMachine(this.#world, life, this.#reach);
     this.#world = new PageCluster({
       seed,

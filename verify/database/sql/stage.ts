@@ -1,4 +1,5 @@
 // The replicas of a run with the shipped sessions and engine, and what its clients share.
+
 import assert from "node:assert/strict";
 import { Random } from "../../../src/base/random.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
@@ -14,7 +15,7 @@ import { HranaService } from "../../../src/sqlite/shared/hrana/service.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
 import { ArchiveCheck } from "../../archive/archive-check.js";
 import { archiveTo } from "../../archive/cluster.js";
-import { Dice } from "../../server/world/dice.js";
+import { type Dice, streamOf } from "../../dice.js";
 import { Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import { watchMachine } from "../machine-checks.js";
 import { tinySizes } from "../tiny-sizes.js";
@@ -76,7 +77,7 @@ export class Stage {
   hasRightClocks = true;
 
   constructor(seed: number) {
-    this.dice = new Dice(seed + 2 ** 32);
+    this.dice = streamOf(seed, "workload");
     this.archive = new ArchiveCheck(seed);
     const onStart = (life: PageLife): void => void this.servers.set(life.id, this.#assemble(life));
     this.world = new PageCluster({

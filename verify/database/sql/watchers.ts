@@ -6,7 +6,7 @@ import { watch } from "../../../src/database/sessions/live-query.js";
 import { Failure, type TestClient } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import { SqlError } from "../../../src/sqlite/shared/queries/sql-error.js";
 import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
-import type { Dice } from "../../server/world/dice.js";
+import type { Dice } from "../../dice.js";
 import type { Statements } from "./statements.js";
 
 /** Belongs to the first script. */

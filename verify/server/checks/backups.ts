@@ -10,7 +10,7 @@ import { KvMachine } from "../../../src/server/kv/machine.js";
 import { MemoryRecordStore } from "../../../src/server/kv/records/memory-record-store.js";
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import { RangeRequest } from "../../../src/transport/proto/gen/rpc.js";
-import type { Dice } from "../world/dice.js";
+import type { Dice } from "../../dice.js";
 import { DRIFT } from "../world/process.js";
 import type { RunLog } from "../world/run-log.js";
 import { checkRange, demand } from "./answers.js";

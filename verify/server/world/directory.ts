@@ -7,8 +7,8 @@ import { isMemberFile } from "../../../src/library/wal/member-files.js";
 import { IDENTITY_NAME } from "../../../src/library/wal/open-log.js";
 import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import type { Dice } from "../../dice.js";
 import type { SimDisk } from "../../sim/world/disk.js";
-import type { Dice } from "./dice.js";
 
 const STEP_MS = 0.5;
 

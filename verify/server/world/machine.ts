@@ -11,6 +11,7 @@ import { DiskReplacement, type Rejoining } from "../../../src/server/member/disk
 import type { MemberHost } from "../../../src/server/member/host.js";
 import { LISTED_MS, Member, type MemberPlan } from "../../../src/server/member/member.js";
 import { keepRunning } from "../../../src/server/member/restarts.js";
+import type { Dice } from "../../dice.js";
 import { SimDisk } from "../../sim/world/disk.js";
 import { drawReplicaSizes, drawSegmentBytes } from "../../sizes.js";
 import { SimDirectory } from "./directory.js";
@@ -39,6 +40,7 @@ export interface MachineContext extends HostSite {
 
 export class Machine {
   readonly name: string;
+  readonly dice: Dice;
   readonly #site: MachineContext;
   address: string;
   disk!: SimDisk;
@@ -57,7 +59,8 @@ export class Machine {
     this.name = name;
     this.address = address;
     this.version = version;
-    this.priority = site.settings.hasPriorities ? site.dice.below(4) : 0;
+    this.dice = site.dice.fork(`machine ${name}`);
+    this.priority = site.settings.hasPriorities ? this.dice.below(4) : 0;
     this.#newDisk();
   }
 
@@ -67,10 +70,10 @@ export class Machine {
   }
 
   #newDisk(): void {
-    const { dice, log } = this.#site;
-    this.disk = new SimDisk(dice, () => {}, log.queue);
+    const { log } = this.#site;
+    this.disk = new SimDisk(this.dice.fork("disk"), () => {}, log.queue);
     // On a slow disk, crashes often fall between the steps of a pledge.
-    this.disk.manners.slowness = dice.chance(0.3) ? 8 : 0.2;
+    this.disk.manners.slowness = this.dice.decide("hasSlowDisk", 0.3) ? 8 : 0.2;
     this.medium = new MemoryMedium();
     this.directory = new SimDirectory(this, () => {
       if (!this.#site.isStray(this)) log.violate(`keepsRightDisk: ${this.name} sets its data aside`);
@@ -166,7 +169,8 @@ export class Machine {
   }
 
   #plan(): MemberPlan {
-    const { settings, dice } = this.#site;
+    const { settings } = this.#site;
+    const { dice } = this;
     const { quotaBytes, backupMs, retentionMs } = settings;
     const { replica, ownOptions } = this.replicaPlan();
     return {
@@ -196,7 +200,8 @@ export class Machine {
   }
 
   protected replicaPlan(): Pick<MemberPlan, "replica" | "ownOptions"> {
-    const { settings, dice } = this.#site;
+    const { settings } = this.#site;
+    const { dice } = this;
     const segmentBytes = drawSegmentBytes(dice);
     return {
       replica: {
@@ -291,7 +296,7 @@ export class Machine {
     this.process = null;
     process.end();
     this.disk.end(losesPower, true);
-    if (losesPower) this.directory.onPowerFailure(this.#site.dice);
+    if (losesPower) this.directory.onPowerFailure(this.dice);
   }
 
   wipe(): void {

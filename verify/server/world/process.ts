@@ -21,9 +21,9 @@ import type { Member } from "../../../src/server/member/member.js";
 import type { Task } from "../../../src/testing/virtual/event-queue.js";
 import type { SimNetwork } from "../../../src/testing/virtual/network.js";
 import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import type { Dice } from "../../dice.js";
 import type { SimDisk } from "../../sim/world/disk.js";
 import { drawStoreSizes } from "../../sizes.js";
-import { Dice } from "./dice.js";
 import { storesOf } from "./directory.js";
 import type { RunLog } from "./run-log.js";
 import type { Settings } from "./settings.js";
@@ -46,6 +46,7 @@ export interface Observer {
 export interface Hardware {
   readonly name: string;
   readonly address: string;
+  readonly dice: Dice;
   readonly disk: SimDisk;
   medium: MemoryMedium;
 }
@@ -135,16 +136,12 @@ export class Process {
   #records: MemoryRecordStore | null = null;
 
   constructor(site: HostSite, machine: Hardware) {
-    const { dice, log } = site;
+    const { log } = site;
+    const { dice } = machine;
     this.#site = site;
     this.#machine = machine;
     const rate = 1 + DRIFT * (2 * dice.next() - 1);
-    this.life = new CountingLife(
-      log.queue,
-      new Dice(dice.below(2 ** 32)),
-      rate,
-      log.now + dice.below(SKEW_MS),
-    );
+    this.life = new CountingLife(log.queue, dice.fork("process"), rate, log.now + dice.below(SKEW_MS));
     this.stopAsked = new Promise((resolve) => {
       this.askToStop = (why) => {
         this.isStopping = true;
@@ -168,7 +165,8 @@ export class Process {
 
   host(): MemberHost {
     const { life } = this;
-    const { dice, observer } = this.#site;
+    const { observer } = this.#site;
+    const { dice } = this.#machine;
     const inTime = <T>(result: T): Promise<T> => sleep(life, 5 * dice.next()).then(() => result);
     return {
       platform: this.#platform(),
@@ -217,7 +215,8 @@ export class Process {
   }
 
   async #openMedium(): Promise<KvMachine> {
-    const { dice, observer } = this.#site;
+    const { observer } = this.#site;
+    const { dice } = this.#machine;
     const machine = this.#machine;
     const turn = (): Promise<void> => new Promise((resolve) => this.life.after(0.1, () => resolve()));
     this.#records = new MemoryRecordStore(machine.medium, turn);

@@ -1,6 +1,6 @@
 // The settings of a run's cluster. Each feature is drawn on its own, so that every combination comes up.
 import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
-import type { Dice } from "./dice.js";
+import type { Dice } from "../../dice.js";
 
 const SIZES = [1, 2, 3, 3, 3, 3, 5];
 
@@ -24,23 +24,23 @@ export interface Settings {
 }
 
 export function drawSettings(dice: Dice): Settings {
-  const size = dice.pick(SIZES);
-  const discovers = dice.chance(0.7);
-  const either = (chance: number, values: readonly number[]): number =>
-    dice.chance(chance) ? dice.pick(values) : 0;
+  const size = dice.choose("size", SIZES);
+  const discovers = dice.decide("discovers", 0.7);
+  const either = (choice: string, chance: number, values: readonly number[]): number =>
+    dice.decide(choice, chance) ? dice.pick(values) : 0;
   return {
     size,
     discovers,
-    replaceAfterMs: discovers && dice.chance(0.2) ? 3000 : undefined,
-    witness: size >= 3 && dice.chance(0.25) ? nameOf(dice.below(size)) : undefined,
-    versions: [dice.chance(0.35) ? PREVIOUS_VERSION : PROTOCOL_VERSION, PROTOCOL_VERSION],
-    hasUsers: dice.chance(0.5),
-    hasUserLimits: dice.chance(0.3),
-    quotaBytes: either(0.5, [5000, 15_000, 40_000]),
-    backupMs: either(0.5, [2000, 4000]),
-    retentionMs: either(0.5, [1000, 3000]),
-    leaderLeaseMs: either(0.4, [300, 1000]),
-    hasPriorities: dice.chance(0.4),
+    replaceAfterMs: discovers && dice.decide("replacesAbsent", 0.2) ? 3000 : undefined,
+    witness: size >= 3 && dice.decide("hasWitness", 0.25) ? nameOf(dice.below(size)) : undefined,
+    versions: [dice.decide("isUpgraded", 0.35) ? PREVIOUS_VERSION : PROTOCOL_VERSION, PROTOCOL_VERSION],
+    hasUsers: dice.decide("hasUsers", 0.5),
+    hasUserLimits: dice.decide("hasUserLimits", 0.3),
+    quotaBytes: either("hasQuota", 0.5, [5000, 15_000, 40_000]),
+    backupMs: either("hasBackups", 0.5, [2000, 4000]),
+    retentionMs: either("hasRetention", 0.5, [1000, 3000]),
+    leaderLeaseMs: either("hasLeaderLease", 0.4, [300, 1000]),
+    hasPriorities: dice.decide("hasPriorities", 0.4),
   };
 }
 

@@ -13,7 +13,7 @@ import {
 } from "../../../src/library/wire/newcomer.js";
 import { SimNetwork, UNWATCHED } from "../../../src/testing/virtual/network.js";
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
-import type { Dice } from "./dice.js";
+import type { Dice } from "../../dice.js";
 import { Machine, type MachineContext, type Observer } from "./machine.js";
 import type { Hardware } from "./process.js";
 import type { RunLog } from "./run-log.js";
@@ -75,7 +75,7 @@ export class Site implements MachineContext {
     this.dice = dice;
     this.settings = settings;
     this.observer = observer;
-    this.network = new SimNetwork(log.queue, dice, [HIGHEST_ID], UNWATCHED, false);
+    this.network = new SimNetwork(log.queue, dice.fork("network"), [HIGHEST_ID], UNWATCHED, false);
   }
 
   /** `version`: the newest protocol version that its release knows. */

@@ -20,7 +20,7 @@ const LEAST = { "virtual seconds": 60, operations: 600, faults: 10, "kinds of fa
 
 export interface ScenarioFiles {
   /** It is run in place of the seed. */
-  readonly scenario?: string;
+  readonly scenarioFile?: string;
   /** These two are written after the run. */
   readonly save?: string;
   readonly history?: string;
@@ -28,11 +28,11 @@ export interface ScenarioFiles {
 
 export function clusterSearch({
   leases,
-  scenario,
+  scenarioFile,
   save,
   history,
 }: ScenarioFiles & { readonly leases: boolean }): Search {
-  const given = scenario === undefined ? null : readScenario(scenario);
+  const given = scenarioFile === undefined ? null : readScenario(scenarioFile);
   const scheduleFor = (seed: number): Schedule => given ?? scheduleOf(seed, leases);
   return {
     situations: reachable(),

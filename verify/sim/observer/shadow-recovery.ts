@@ -1,7 +1,8 @@
 // Shadow recovery (1): every now and then, a copy of a replica's disk goes through a power failure and a start, which
 // must find everything that was promised and acknowledged. The run itself is not affected: the disk is a copy, and
 // random choices come from a separate generator.
-import { Random } from "../../../src/base/random.js";
+
+import type { Random } from "../../../src/base/random.js";
 import { SnapshotFiles } from "../../../src/library/replica/snapshots/files.js";
 import { SnapshotDamaged } from "../../../src/library/replica/snapshots/format.js";
 import { recoveredState } from "../../../src/library/replica/startup/replay.js";
@@ -11,6 +12,7 @@ import type { MemoryDisk } from "../../../src/library/wal/memory-disk.js";
 import { Wal } from "../../../src/library/wal/wal.js";
 import type { WalClock } from "../../../src/library/wal/wal-options.js";
 import type { ReplicaId, Slot } from "../../../src/paxos/terms/ballot.js";
+import { streamOf } from "../../dice.js";
 import { flipValue } from "./disk-damage.js";
 import { type Ghost, InvariantBroken } from "./ghost.js";
 import { learnsOnlyChosen } from "./invariants.js";
@@ -175,7 +177,7 @@ export class ShadowRecoveries {
   constructor(world: ShadowedWorld, seed: number) {
     this.#world = world;
     this.#hosts = [...world.hosts.values()];
-    this.#random = new Random(seed);
+    this.#random = streamOf(seed, "shadow recoveries");
     this.#next = FEWEST;
     this.#wantsStart = false;
     this.#hurt = 0;

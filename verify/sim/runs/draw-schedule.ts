@@ -1,7 +1,9 @@
 // Derives a schedule from a seed. Swarm testing (Groce et al., ISSTA 2012): each seed picks its own kinds of faults,
 // pace and keys, so that a run does a lot of a few things.
+
 import { Random } from "../../../src/base/random.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import { streamOf } from "../../dice.js";
 import { ALL_FAULTS } from "../faults/all-faults.js";
 import { DAMAGE_FAULTS } from "../faults/disk-faults.js";
 import { LEASE_FAULTS, QUORUM_CHANGE } from "../faults/lease-faults.js";
@@ -65,7 +67,7 @@ export function drawFirst(seed: number): { schedule: Schedule; later: () => read
 /** `length`: of the phase with faults. `until`: later operations are left out. */
 export function drawSchedule(seed: number, length = LENGTH_MS, until = Number.POSITIVE_INFINITY): Schedule {
   // A separate generator, so that the schedule does not depend on the random numbers that the world uses.
-  const random = new Random(seed + 2 ** 32);
+  const random = streamOf(seed, "schedule");
   const end = BEGIN_MS + length;
   // While faults keep a cluster from serving, few operations complete, so the run may need more time to have enough.
   const goesOn = 3 * length;
@@ -85,13 +87,13 @@ export function drawSchedule(seed: number, length = LENGTH_MS, until = Number.PO
 
 /** 0: this seed has the usual sizes. */
 export function drawSizesSeed(seed: number): number {
-  const random = new Random(seed + 2 ** 45);
+  const random = streamOf(seed, "sizes");
   return random.next() < SIZES ? 1 + random.below(SEEDS) : 0;
 }
 
 /** The same run with leader leases, and with the faults that are dangerous for them. */
 export function withLeaderLease(schedule: Schedule): Schedule {
-  const random = new Random(schedule.seed + 2 ** 39);
+  const random = streamOf(schedule.seed, "lease faults");
   // With other quorums, a damaged disk or state can be more than the cluster tolerates.
   const isIntact = schedule.damageable.length === 0 && !schedule.faults.some(isRot);
   const kinds = LEASE_FAULTS.filter((fault) => isIntact || fault !== QUORUM_CHANGE);
@@ -147,7 +149,7 @@ function drawFaults(random: Random, end: number, mayDamage: boolean): FaultLine[
  * Uses its own random generator, so that everything else in a schedule is the same with or without corrupted states.
  */
 function drawRot(seed: number, end: number): FaultLine[] {
-  const random = new Random(seed + 2 ** 36);
+  const random = streamOf(seed, "rot");
   const lines: FaultLine[] = [];
   if (random.next() >= ROTS) return lines;
   const pace = ROT_MS * (1 + random.below(4));
@@ -161,7 +163,7 @@ function drawRot(seed: number, end: number): FaultLine[] {
 
 /** Like `drawRot`. */
 function drawChanges(seed: number, end: number): FaultLine[] {
-  const random = new Random(seed + 2 ** 37);
+  const random = streamOf(seed, "member changes");
   const lines: FaultLine[] = [];
   if (random.next() >= CHANGES) return lines;
   const pace = CHANGE_MS * (1 + random.below(4));
@@ -175,7 +177,7 @@ function drawChanges(seed: number, end: number): FaultLine[] {
 
 /** Like `drawRot`. Returns 0 if there is none. */
 function drawWitness(seed: number): ReplicaId {
-  const random = new Random(seed + 2 ** 38);
+  const random = streamOf(seed, "witness");
   return random.next() < WITNESSES ? WITH_WITNESS[random.below(WITH_WITNESS.length)]! : 0;
 }
 

@@ -1,7 +1,9 @@
 // One seeded run. A cluster forms, and clients use it while faults happen. Then a core of replicas heals while
 // everything else stays faulty, and the core must make progress. At the end, all of it must agree. Source: the two
 // modes of "Paxos Made Live", section 6.
+
 import { Random } from "../../../src/base/random.js";
+import { streamOf } from "../../dice.js";
 import { MEMBER_CHANGES } from "../faults/member-changes.js";
 import { REPLAY } from "../faults/network-faults.js";
 import { checkHistory } from "../history/check.js";
@@ -161,7 +163,7 @@ class Run {
     const { hasLeaderLease } = this.schedule;
     if (hasLeaderLease) skewClocks(this.world);
     const isFormed = await form(this.world);
-    if (hasLeaderLease) changeLease(this.world, new Random(this.schedule.seed + 2 ** 41), false);
+    if (hasLeaderLease) changeLease(this.world, streamOf(this.schedule.seed, "first lease"), false);
     if (this.world.violation === null && !isFormed) this.#fail("the cluster does not form");
   }
 

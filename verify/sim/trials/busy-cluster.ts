@@ -1,8 +1,10 @@
 // A busy cluster keeps its leader (E1, P7). In a separate world without failures, values are large, and a link, a disk
 // or a processor shared by all replicas is slow. The leader must not change, every command must complete, and
 // values must not pile up on the link to a slow follower.
+
 import { Random } from "../../../src/base/random.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import { streamOf } from "../../dice.js";
 import type { Recorded } from "../observer/execution-order.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { Client } from "../world/client.js";
@@ -48,7 +50,7 @@ export async function keepBusy(world: World): Promise<void> {
   const { seed } = world.options;
   const { founders: _, witness: __, ...options } = world.options;
   if (!hasBusyCluster(seed)) return;
-  const random = new Random(seed + 2 ** 37);
+  const random = streamOf(seed, "busy cluster");
   const names = Object.keys(BOTTLENECKS) as Bottleneck[];
   // In rotation, so that even a short campaign has several.
   const bottleneck = names[Math.floor(seed / EVERY) % names.length]!;

@@ -1,6 +1,8 @@
 // Disks that are lost while a cluster forms (G1, F15), in separate worlds. If a cluster forms wrongly or not at all, an
 // operator would delete it and start over. Only some seeds have such worlds, but then several, because they are short.
-import { Random } from "../../../src/base/random.js";
+
+import type { Random } from "../../../src/base/random.js";
+import { streamOf } from "../../dice.js";
 import type { Host } from "../world/host.js";
 import { World, type WorldOptions } from "../world/world.js";
 
@@ -18,7 +20,7 @@ export async function formInVain(world: World): Promise<void> {
   const { founders: _, witness: __, ...options } = world.options;
   if (seed % EVERY !== 5) return;
   for (let i = 0; i < WORLDS && world.violation === null; i += 1) {
-    const random = new Random(seed + (i + 1) * 2 ** 34);
+    const random = streamOf(seed, `lost forming ${i}`);
     world.absorb(await formedInVain({ ...options, seed: random.below(2 ** 32), replicas: REPLICAS }, random));
   }
 }

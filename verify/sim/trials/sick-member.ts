@@ -1,8 +1,10 @@
 // One sick member never keeps a healthy majority from serving (R6). In a separate world, one member crashes in a loop,
 // is cut off or paused again and again, or has a slow disk. The others get some time to draw their conclusions. After
 // that, they must answer nearly all requests promptly, and leadership must not keep returning to it.
-import { Random } from "../../../src/base/random.js";
+
+import type { Random } from "../../../src/base/random.js";
 import { keptMs } from "../../../src/paxos/terms/lease-terms.js";
+import { streamOf } from "../../dice.js";
 import type { Recorded } from "../observer/execution-order.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { Client } from "../world/client.js";
@@ -101,7 +103,7 @@ export function drawCase(random: Random): Case {
 export async function outlastSickness(world: World): Promise<void> {
   const { founders: _, witness: __, ...options } = world.options;
   if (options.seed % EVERY !== 5) return;
-  const random = new Random(options.seed + 2 ** 43);
+  const random = streamOf(options.seed, "sick member");
   world.absorb(await sickMember({ ...options, seed: random.below(2 ** 32) }, drawCase(random)));
 }
 

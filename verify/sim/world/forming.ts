@@ -1,7 +1,8 @@
 // How the cluster of a run forms: all first replicas meet. Sometimes an operator starts one replica with different
 // settings. The others refuse it (G1, F7) until its empty directory is deleted and it starts with the right settings.
-import { Random } from "../../../src/base/random.js";
+
 import type { ClusterConfig } from "../../../src/paxos/cluster/genesis.js";
+import { streamOf } from "../../dice.js";
 import type { World } from "./world.js";
 
 const FORMING_MS = 10_000;
@@ -17,7 +18,7 @@ const WRONG: readonly Partial<ClusterConfig>[] = [
 
 /** Returns whether every replica has joined and knows the leader. */
 export async function form(world: World): Promise<boolean> {
-  const random = new Random(world.options.seed + 2 ** 33);
+  const random = streamOf(world.options.seed, "forming");
   const mistaken = random.next() < MISTAKES ? world.host(1 + random.below(world.founders.length)) : null;
   const founders = world.founders.map((id) => world.host(id));
   for (const host of founders) {

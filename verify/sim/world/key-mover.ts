@@ -1,6 +1,8 @@
 // A program that moves a few keys from lease to lease, takes them off their lease, and deletes them. A key must end
 // with the lease of its last put, and with no other: `KeyHistory` works out what each expiry deletes.
-import { Random } from "../../../src/base/random.js";
+
+import type { Random } from "../../../src/base/random.js";
+import { streamOf } from "../../dice.js";
 import type { Recorded } from "../observer/execution-order.js";
 import { Client } from "./client.js";
 import type { LeaseHolder } from "./lease-holder.js";
@@ -26,7 +28,7 @@ export class KeyMover {
     this.#world = world;
     this.#holders = holders;
     this.#client = new Client({ world, id: PROCESS, history });
-    this.#random = new Random(world.options.seed + 2 ** 41);
+    this.#random = streamOf(world.options.seed, "key mover");
   }
 
   start(): void {

@@ -1,6 +1,8 @@
 // Leader leases in a run: their terms, and clocks that use all the drift that these allow.
-import { Random } from "../../../src/base/random.js";
+
+import type { Random } from "../../../src/base/random.js";
 import { keptMs } from "../../../src/paxos/terms/lease-terms.js";
+import { streamOf } from "../../dice.js";
 import type { World } from "./world.js";
 
 /** How far clocks are off: as far as the fault `clock drift` goes, and as the tightest bound allows. */
@@ -12,7 +14,7 @@ const OFF_CHANCE = 0.15;
 
 /** Call this before the replicas start. */
 export function skewClocks(world: World): void {
-  const random = new Random(world.options.seed + 2 ** 42);
+  const random = streamOf(world.options.seed, "leader lease");
   for (const host of world.hosts.values()) host.clockRate = random.next() < 0.5 ? 1 - SKEW : 1 + SKEW;
 }
 

@@ -1,7 +1,9 @@
 // A program that holds a lease: it gets one, renews it through any replica, and gets another when it has ended. Rule:
 // as long as the holder may rely on the lease by its own clock, the lease does not expire (20). The leader's clock may
 // be too fast, but not by more than the drift bound.
-import { Random } from "../../../src/base/random.js";
+
+import type { Random } from "../../../src/base/random.js";
+import { streamOf } from "../../dice.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import type { Host } from "./host.js";
 import type { World } from "./world.js";
@@ -45,7 +47,7 @@ export class LeaseHolder {
 
   constructor(world: World, number: number, seed: number) {
     this.#world = world;
-    this.#random = new Random(seed + number * 2 ** 34);
+    this.#random = streamOf(seed, `lease holder ${number}`);
     this.#number = number;
     this.#staysWithLeader = number % 2 === 0;
   }

@@ -1,7 +1,9 @@
 // A program that uses a lock as etcd's clients do: it puts a key that belongs to its lease, and has the lock while no
 // other key under the lock's name is older. It then changes something by transactions that check its key. It may go on
 // after it has lost the lock without knowing.
-import { Random } from "../../../src/base/random.js";
+
+import type { Random } from "../../../src/base/random.js";
+import { streamOf } from "../../dice.js";
 import type { KeyValue, Request } from "../history/operation.js";
 import type { Recorded } from "../observer/execution-order.js";
 import { Client } from "./client.js";
@@ -41,7 +43,7 @@ export class LockUser {
     this.#number = number;
     this.#holder = holder;
     this.#client = new Client({ world, id: FIRST_PROCESS + number, history });
-    this.#random = new Random(world.options.seed + number * 2 ** 37);
+    this.#random = streamOf(world.options.seed, `lock user ${number}`);
   }
 
   start(): void {

@@ -1,9 +1,11 @@
 // A program whose writes belong to a session, so that it may repeat them at any replica when an answer is late or lost.
 // Rule: whoever repeats such a write gets the first answer (22).
+
 import { bytesEqual } from "../../../src/base/bytes.js";
-import { Random } from "../../../src/base/random.js";
+import type { Random } from "../../../src/base/random.js";
 import { encodeAnswer } from "../../../src/server/kv/requests/answer-codec.js";
 import type { ClientCommand, KvCommand, KvResult } from "../../../src/server/kv/state/commands.js";
+import { streamOf } from "../../dice.js";
 import type { Recorded } from "../observer/execution-order.js";
 import { InvariantBroken, payloadKey } from "../observer/ghost.js";
 import type { Host } from "./host.js";
@@ -42,7 +44,7 @@ export class RepeatingClient {
   constructor(world: World, number: number, history: Recorded[]) {
     this.#world = world;
     this.#number = number;
-    this.#random = new Random(world.options.seed + number * 2 ** 38);
+    this.#random = streamOf(world.options.seed, `repeating client ${number}`);
     this.#requests = new Requests(`again${number}`, this.#random, KEYS);
     this.#history = history;
   }

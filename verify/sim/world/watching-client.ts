@@ -1,14 +1,16 @@
 // A client that watches keys on any replica. When that replica dies, when the connection is cut, or just sometimes, it
 // goes on at another one from where it was. It sometimes takes nothing for a while, and asks for progress. It sends no
 // messages and has its own random numbers, so it changes nothing for the others.
+
 import { concatBytes } from "../../../src/base/bytes.js";
 import { bytesOfLatin1 } from "../../../src/base/latin1.js";
-import { Random } from "../../../src/base/random.js";
+import type { Random } from "../../../src/base/random.js";
 import { boundsOf } from "../../../src/server/kv/state/bounds.js";
 import type { EventBatch } from "../../../src/server/kv/watch/event-batch.js";
 import type { Interest, Watch, Watcher } from "../../../src/server/kv/watch/watch.js";
 import type { Watches } from "../../../src/server/kv/watch/watches.js";
 import { WatchResponse } from "../../../src/transport/proto/gen/rpc.js";
+import { streamOf } from "../../dice.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { WatchGuarantees } from "../observer/watch-guarantees.js";
 import type { Host } from "./host.js";
@@ -52,7 +54,7 @@ export class WatchingClient {
   constructor(world: World, number: number) {
     this.#world = world;
     this.#name = `watch ${number}`;
-    this.#random = new Random(world.options.seed + number * 2 ** 35);
+    this.#random = streamOf(world.options.seed, `watching client ${number}`);
     this.#interest = this.#drawInterest();
     this.#guarantees = this.#begin(0);
   }

@@ -1,5 +1,6 @@
 // A simulated world: clock, network, disks, processes and their replicas, driven by one seed. Nothing goes wrong by
 // itself: that is up to the faults (`fault.ts`). Clients send the requests (`client.ts`).
+
 import { AssertionFailed } from "../../../src/base/assert.js";
 import { mixNumber } from "../../../src/base/digest.js";
 import { Random } from "../../../src/base/random.js";
@@ -11,6 +12,7 @@ import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import { Memberships, majorityOf, withWitness } from "../../../src/paxos/terms/membership.js";
 import { EventQueue } from "../../../src/testing/virtual/event-queue.js";
 import { GOOD_WIRE, SimNetwork } from "../../../src/testing/virtual/network.js";
+import { streamOf } from "../../dice.js";
 import { drawSegmentBytes } from "../../sizes.js";
 import { describeMessage } from "../observer/describe-message.js";
 import { Ghost, InvariantBroken } from "../observer/ghost.js";
@@ -186,16 +188,16 @@ export class World {
     this.#newHost = (id) =>
       new Host(id, {
         ...hostOptions,
-        random: new Random(options.seed + id * 2 ** 33),
-        sizes: options.sizes ? new Random(options.sizes + id * 2 ** 33) : null,
-        release: new InstalledRelease(isUpgraded ? new Random(options.seed + id * 2 ** 34) : null),
+        random: streamOf(options.seed, `host ${id}`),
+        sizes: options.sizes ? streamOf(options.sizes, `sizes ${id}`) : null,
+        release: new InstalledRelease(isUpgraded ? streamOf(options.seed, `release ${id}`) : null),
       });
     this.hosts = new Map(this.ids.map((id) => [id, this.#newHost(id)]));
     for (const [id, one] of this.hosts) one.isLost = !this.founders.includes(id);
     if (witness !== undefined) this.host(witness).isWitness = true;
     this.#whole = new WholeChecks(this);
     this.#nextWhole = WHOLE_EVERY;
-    this.#shadows = new ShadowRecoveries(this, options.seed + 2 ** 40);
+    this.#shadows = new ShadowRecoveries(this, options.seed);
   }
 
   host(id: ReplicaId): Host {

@@ -15,8 +15,8 @@ import {
   type TestStream,
 } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import type { StoredValue } from "../../../src/sqlite/shared/native/connection.js";
+import type { Dice } from "../../dice.js";
 import { trace } from "../../search/current-run.js";
-import type { Dice } from "../../server/world/dice.js";
 import type { Schema } from "../schema.js";
 import { drawStatement, literalOf, type Statement, textOf } from "../steps.js";
 import { type Attempt, DONE, type History, isOfRows, marked, plain } from "./history.js";

@@ -8,8 +8,8 @@ import { splitScript } from "../../../src/sqlite/create-database/statements/stat
 import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
 import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
 import { SqlTopic } from "../../../src/sqlite/shared/writers/topics.js";
+import { type Dice, streamOf } from "../../dice.js";
 import { injects, trace } from "../../search/current-run.js";
-import { Dice } from "../../server/world/dice.js";
 import { Schema } from "../schema.js";
 import { Clients, type Stage } from "./clients.js";
 import { History, plain } from "./history.js";
@@ -34,7 +34,7 @@ export class SessionsRun implements Stage {
   isCalm = true;
 
   constructor(seed: number) {
-    this.dice = new Dice(seed + 2 ** 32);
+    this.dice = streamOf(seed, "sessions");
     this.schema = new Schema(this.dice);
     this.#hasOlder = this.dice.chance(0.25);
     this.world = new DatabaseCluster(seed, this.#hasOlder ? { [OLDER]: olderDriver } : {});
@@ -134,7 +134,7 @@ export class SessionsRun implements Stage {
   }
 
   #someFault(): Promise<void> {
-    const { dice } = this;
+    const dice: Dice = this.dice;
     if (!injects("the loss of a lock, a link or a replica")) return Promise.resolve();
     if (dice.chance(0.25)) return this.#loseLocks();
     if (dice.chance(0.2)) return this.#deposeHolder();

@@ -11,7 +11,7 @@ import { MemoryLedger } from "../../../../test/support/memory-ledger.js";
 import { type Action, startMockBucket } from "../../../../test/support/mock-bucket.js";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { SEED } from "../../../../test/support/seeded.js";
-import { Dice } from "../../../../verify/server/world/dice.js";
+import { Dice } from "../../../../verify/dice.js";
 import { PATIENCE } from "../s3/request.js";
 import { type Fill, writeChecked } from "./local-files.js";
 import { NodeMedium } from "./medium.js";
