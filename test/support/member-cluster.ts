@@ -71,6 +71,14 @@ class PlainDice extends Dice {
   override chance(): boolean {
     return false;
   }
+
+  override decide(): boolean {
+    return false;
+  }
+
+  override choose<T>(_choice: string, among: readonly T[]): T {
+    return among[0]!;
+  }
 }
 
 /** Shared, because its threads take long to start. */
