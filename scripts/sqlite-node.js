@@ -12,7 +12,7 @@ const FOLDER = fileURLToPath(new URL(`../node_modules/.cache/${PACKAGE}-${VERSIO
 export const HAS_SQLITE = process.getBuiltinModule("node:sqlite") !== undefined;
 
 function install() {
-  console.error(`installing Node.js ${VERSION} into ${FOLDER}, because this one has no node:sqlite`);
+  console.error(`installing Node.js ${VERSION} into ${FOLDER}, for the tests that need node:sqlite`);
   mkdirSync(dirname(FOLDER), { recursive: true });
   const unfinished = mkdtempSync(`${FOLDER}-`);
   const options = ["--no-save", "--no-audit", "--no-fund", "--ignore-scripts", "--prefix", unfinished];
@@ -24,14 +24,19 @@ function install() {
   rmSync(unfinished, { recursive: true });
 }
 
+/** Returns the folder with its program `node`, or null if it cannot be installed. */
+export function installNewerNode() {
+  if (!existsSync(FOLDER) && process.platform === "linux") install();
+  return existsSync(FOLDER) ? join(FOLDER, "bin") : null;
+}
+
 /** Resolves with the exit status. The programs that it starts find the same Node.js. */
 export async function runOnNewerNode(args) {
-  if (!existsSync(FOLDER) && process.platform === "linux") install();
-  if (!existsSync(FOLDER)) {
+  const bin = installNewerNode();
+  if (bin === null) {
     console.error("this needs node:sqlite, and no newer Node.js could be installed: run it with Node.js 24");
     return 2;
   }
-  const bin = join(FOLDER, "bin");
   const env = { ...process.env, PATH: `${bin}${delimiter}${process.env.PATH}` };
   const child = spawn(join(bin, "node"), args, { stdio: "inherit", env });
   for (const signal of ["SIGINT", "SIGTERM"]) process.on(signal, () => child.kill(signal));

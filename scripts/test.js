@@ -1,17 +1,18 @@
-// Runs the compiled tests of a suite: `--quick` (the default), `--system`, `--search` or `--tools`. With words, it runs
-// the tests whose path contains one of them, from any suite unless one is named.
-import { once } from "node:events";
+// Runs the compiled tests of a suite: `--quick` (the default), `--system`, `--search`, `--tools` or `--nightly`. With
+// words, it runs the tests whose path contains one of them, from any suite unless one is named.
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { fileURLToPath, pathToFileURL } from "node:url";
-import { HAS_SQLITE, runOnNewerNode } from "./sqlite-node.js";
+import { HAS_SQLITE, installNewerNode } from "./sqlite-node.js";
 
-const SUITES = ["system", "search", "tools", "quick"];
+const SUITES = ["nightly", "system", "search", "tools", "quick"];
 /** These start first, in this order, so that no core is idle while a long one finishes. */
 const LONGEST = [
+  // It installs the packages that `sqlite-orms-faults` needs too. Side by side, both would install them.
+  "system/sqlite-orms.",
   "system/package.",
   "system/cluster/store-damage.",
   "system/cluster/upgrade.",
@@ -23,7 +24,10 @@ const LONGEST = [
   "system/cluster/",
   "crash-states/",
   "explore/",
+  "src/database/",
+  "src/objects/",
   "test/cluster/",
+  "test/server/",
   "test/real-cluster.",
 ];
 /**
@@ -52,25 +56,42 @@ const mayShare = (file) =>
   suiteOf(file) === "quick" && !/^(before|after)(Each)?\(/m.test(readFileSync(file, "utf8"));
 
 /** Returns the modules to run, in the order of `files`. Each is a file of tests, or imports several. */
-function modulesFor(files) {
-  const folder = mkdtempSync(join(tmpdir(), "synod-tests-"));
-  process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+function modulesFor(files, folder) {
   const groups = [];
-  const lastOfFolder = new Map();
+  const lastByKey = new Map();
   for (const file of files) {
-    const key = mayShare(file) ? dirname(file) : file;
-    if ((lastOfFolder.get(key)?.length ?? FILES_IN_PROCESS) === FILES_IN_PROCESS) {
-      lastOfFolder.set(key, []);
-      groups.push(lastOfFolder.get(key));
+    const key = mayShare(file) ? `${dirname(file)} ${canRun(file)}` : file;
+    if ((lastByKey.get(key)?.length ?? FILES_IN_PROCESS) === FILES_IN_PROCESS) {
+      lastByKey.set(key, []);
+      groups.push(lastByKey.get(key));
     }
-    lastOfFolder.get(key).push(file);
+    lastByKey.get(key).push(file);
   }
   return groups.map((group) => {
-    if (group.length === 1) return group[0];
-    const path = join(folder, `${group[0].replaceAll("/", "-")}-and-${group.length - 1}-more.mjs`);
-    writeFileSync(path, group.map((file) => `import ${JSON.stringify(pathToFileURL(file))};\n`).join(""));
-    return path;
+    const name = join(folder, group[0].replaceAll("/", "-"));
+    const module =
+      group.length === 1 ? group[0] : importing(group, `${name}-and-${group.length - 1}-more.mjs`);
+    return canRun(group[0]) ? module : onNewerNode(module, `${name}-on-newer-node.mjs`);
   });
+}
+
+/** Writes a module that imports `files`, and returns its path. */
+function importing(files, path) {
+  writeFileSync(path, files.map((file) => `import ${JSON.stringify(pathToFileURL(file))};\n`).join(""));
+  return path;
+}
+
+/**
+ * Writes a module that runs `module` on the newer Node.js, and returns its path. That process inherits the output, on
+ * which tests report to this runner, so both versions share one queue and one summary.
+ */
+function onNewerNode(module, path) {
+  const lines = [
+    `import { runOnNewerNode } from ${JSON.stringify(new URL("sqlite-node.js", import.meta.url))};`,
+    `process.exitCode = await runOnNewerNode([${JSON.stringify(module)}]);`,
+  ];
+  writeFileSync(path, lines.join("\n"));
+  return path;
 }
 
 process.chdir(dirname(dirname(fileURLToPath(import.meta.url))));
@@ -85,28 +106,24 @@ const chosen = readdirSync("dist", { recursive: true })
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 if (chosen.length === 0) {
   console.error(
-    `no test matches ${args.join(" ")}: give --system, --search, --tools, or words from the paths of tests`,
+    `no test matches ${args.join(" ")}: give --system, --search, --tools, --nightly, or words from the paths of tests`,
   );
   process.exit(2);
 }
 
-const files = chosen.filter(canRun);
-const rest = chosen.filter((file) => !canRun(file));
-let failures = 0;
-if (files.length > 0) {
-  // `node --test` would sort the files by name.
-  const report = run({ files: modulesFor(files), concurrency: AT_ONCE, timeout: TIMEOUT_MS })
-    .on("test:fail", () => {
-      failures += 1;
-      process.exitCode = 1;
-    })
-    .compose(new spec());
-  report.pipe(process.stdout);
-  await once(report, "end");
-}
-if (rest.length > 0) {
-  console.log(`\n${rest.length} files of tests need node:sqlite, and run on a newer Node.js`);
-  const status = await runOnNewerNode([fileURLToPath(import.meta.url), ...rest]);
-  if (status !== 0) process.exitCode = status;
-  if (failures > 0) console.log(`\n${failures} failed before that, on Node.js ${process.version}: see above`);
-}
+if (!chosen.every(canRun)) installNewerNode();
+const folder = mkdtempSync(join(tmpdir(), "synod-tests-"));
+process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
+// From Node.js 22 on, the many processes and threads of the tests then compile each module only once.
+process.env.NODE_COMPILE_CACHE ??= join(folder, "compiled");
+// With this variable, Node.js 20 parses all root certificates at every start. These suites download nothing.
+if (chosen.every((file) => ["quick", "search"].includes(suiteOf(file))))
+  delete process.env.NODE_EXTRA_CA_CERTS;
+
+// `node --test` would sort the files by name.
+run({ files: modulesFor(chosen, folder), concurrency: AT_ONCE, timeout: TIMEOUT_MS })
+  .on("test:fail", () => {
+    process.exitCode = 1;
+  })
+  .compose(new spec())
+  .pipe(process.stdout);

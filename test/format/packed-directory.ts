@@ -14,6 +14,7 @@ import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
 const SUFFIX = ".br";
 const BLOCK_BYTES = 1 << 16;
+const ZEROS: Buffer = Buffer.alloc(BLOCK_BYTES);
 
 /** Leaves out files that hold no data and may be removed at any time. */
 export function packDirectory(from: string, to: string): void {
@@ -41,7 +42,7 @@ function writeSparse(path: string, bytes: Buffer): void {
   const file = openSync(path, "wx", 0o600);
   for (let at = 0; at < bytes.length; at += BLOCK_BYTES) {
     const block = bytes.subarray(at, at + BLOCK_BYTES);
-    if (block.some((byte) => byte !== 0)) writeSync(file, block, 0, block.length, at);
+    if (!block.equals(ZEROS.subarray(0, block.length))) writeSync(file, block, 0, block.length, at);
   }
   closeSync(file);
   truncateSync(path, bytes.length);

@@ -10,7 +10,7 @@ const here = inFile("test/house/security");
 const model = inFile("test/server/auth/threat-model");
 const matrix = inFile("test/server/auth/matrix.search");
 const weaknesses = inFile("test/server/auth/weaknesses");
-const logins = inFile("test/server/auth/logins");
+const logins = inFile("test/server/auth/logins.system");
 const catchUp = inFile("test/server/auth/first-catch-up");
 const limits = inFile("test/server/auth/user-limits");
 const guesses = inFile("src/server/etcd/auth/logins");
@@ -48,7 +48,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   ],
   "read /metrics": [model("without a login, one sees"), EVERY_METHOD],
   "guess passwords": [guesses("wrong guesses take ever longer"), guesses("a client that does not wait")],
-  "use up the port's limits": [inFile("test/server/listener/port")("connections above the limit")],
+  "use up the port's limits": [inFile("test/server/listener/port.system")("connections above the limit")],
   "be accepted as a member": [peers("by another CA"), peers("self-signed"), peers("without TLS")],
   "open connections": [inFile("src/library/node/network/tcp-network-faults")("the number of connections")],
   "use keys outside its roles": [matrix("users may do exactly"), weaknesses("revoked watch")],
@@ -64,7 +64,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "read the files of the data directory or backups": [
     snapshot("everything in a data directory is private"),
     snapshot("the status of a backup"),
-    inFile("src/server/backup/backup-directory")("keeps the newest backups"),
+    inFile("src/server/backup/backup-directory.system")("keeps the newest backups"),
   ],
   "see passwords on command lines": ADVICE,
   "Passwords are stored only": [
@@ -88,7 +88,9 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
     inFile("test/format/released.system")("a backup of * keeps its keys, its users"),
   ],
   "Its checksums": [backup("any changed byte"), backup("a change is not detected")],
-  "Whoever has the token": [inFile("src/sqlite/create-database/create-database")("the port needs the token")],
+  "Whoever has the token": [
+    inFile("src/sqlite/create-database/create-database.system")("the port needs the token"),
+  ],
   "It reaches no file": [inFile("test/system/sqlite-endless")("a statement that never ends")],
   "The keys that vouch": [logins("JWT: only the configured method and key"), CERTIFICATE],
   "A member that starts": [catchUp("a member that has missed"), catchUp("a member that joins")],

@@ -49,8 +49,16 @@ function regexp(text: string, at: number): number {
 
 const blanked = (text: string): string => text.replace(/[^\n]/g, " ");
 
+/** Most checks need the code of every file. */
+const codeByText = new Map<string, string>();
+
 /** Only the code: comments, strings and regular expressions become spaces; `${...}` in a template stays. */
 export function codeOf(text: string): string {
+  if (!codeByText.has(text)) codeByText.set(text, blankLiterals(text));
+  return codeByText.get(text)!;
+}
+
+function blankLiterals(text: string): string {
   let code = "";
   let at = 0;
   /** For each template expression, the number of braces opened within it; empty: not in a template. */

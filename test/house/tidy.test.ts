@@ -1,12 +1,11 @@
 // The house rules: each check is shown to fail on a bad sample, then runs on every source of the project.
 
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, readFileSync } from "node:fs";
-import { join, sep } from "node:path";
 import { describe, test } from "node:test";
-import { ROOT, readText } from "../support/checkout.js";
+import { readText } from "../support/checkout.js";
 import { LAYOUT, PLATFORM_USES } from "./layers.js";
 import { codeOf, importsOf, type SourceFile } from "./source-text.js";
+import { readSources } from "./sources.js";
 import {
   checkCitations,
   checkColumns,
@@ -24,19 +23,6 @@ import {
 
 /** This file spells out what it looks for. */
 const MAY_NAME_LEFTOVERS = ["test/house/tidy-checks.ts"];
-
-function readSources(ending = /\.[jt]sx?$/): SourceFile[] {
-  const files: SourceFile[] = [];
-  for (const folder of ["src", "test", "verify", "bench", "scripts", "tools", "bin", "site"]) {
-    if (!existsSync(join(ROOT, folder))) continue;
-    for (const name of readdirSync(join(ROOT, folder), { recursive: true, encoding: "utf8" })) {
-      if (!ending.test(name) || name.includes("node_modules") || name.startsWith(".")) continue;
-      const path = [folder, ...name.split(sep)].join("/");
-      files.push({ path, text: readFileSync(join(ROOT, path), "utf8") });
-    }
-  }
-  return files;
-}
 
 const file = (path: string, ...lines: string[]): SourceFile => ({ path, text: `${lines.join("\n")}\n` });
 

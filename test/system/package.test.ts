@@ -2,9 +2,9 @@
 // the documentation.
 
 import assert from "node:assert/strict";
-import { execFileSync, spawnSync } from "node:child_process";
+import { spawnSync } from "node:child_process";
 import { cpSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join, relative } from "node:path";
+import { dirname, join } from "node:path";
 import { before, describe, test } from "node:test";
 import { CertificateFolder } from "../../src/transport/tls/certificates-for-tests.js";
 import { ROOT } from "../support/checkout.js";
@@ -12,33 +12,7 @@ import { blocksOf, programsOf } from "../support/document-examples.js";
 import { freePort, freePorts } from "../support/free-port.js";
 import { type Running, start } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
-
-const QUIETLY = ["--no-audit", "--no-fund", "--prefer-offline"];
-
-/** Runs a program; if it fails, the error shows its output. */
-function run(cwd: string, command: string, ...args: string[]): string {
-  // With this variable, a nested test run would report to this one and print nothing.
-  const { NODE_TEST_CONTEXT: _, ...env } = process.env;
-  return execFileSync(command, args, { cwd, env, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
-}
-
-/** Commits the current checkout to a new repository, regardless of the user's git settings and hooks. */
-function commitTree(repository: string, home: string): void {
-  const author = {
-    GIT_AUTHOR_NAME: "a",
-    GIT_AUTHOR_EMAIL: "a@b",
-    GIT_COMMITTER_NAME: "a",
-    GIT_COMMITTER_EMAIL: "a@b",
-  };
-  const env = { PATH: process.env.PATH, HOME: home, GIT_DIR: repository, GIT_WORK_TREE: ROOT, ...author };
-  for (const args of [
-    ["init", "--quiet"],
-    ["add", "--all"],
-    ["commit", "--quiet", "--message", "all"],
-  ]) {
-    execFileSync("git", args, { cwd: ROOT, env });
-  }
-}
+import { pack, QUIETLY, run } from "./packing.js";
 
 test("npm ci accepts the committed lock file on any platform, without asking a registry", () => {
   const lock = readFileSync(join(ROOT, "package-lock.json"), "utf8");
@@ -59,17 +33,12 @@ test("npm ci accepts the committed lock file on any platform, without asking a r
 describe("npm pack", () => {
   const project = scratchFolder();
   let files: string[] = [];
-  let archive = "";
   const tsc = (...args: string[]): string =>
     run(project, process.execPath, join(ROOT, "node_modules/typescript/bin/tsc"), ...args);
 
   before(() => {
-    const packed = run(ROOT, "npm", "pack", "--json", "--ignore-scripts", "--pack-destination", project);
-    const [{ filename, files: content }] = JSON.parse(packed) as [
-      { filename: string; files: { path: string }[] },
-    ];
-    files = content.map(({ path }) => path);
-    archive = join(project, filename);
+    const { filename, paths } = pack(project);
+    files = paths;
     const install = blocksOf("docs/install.md", "sh", "## Install").find((block) => /^npm init/.test(block))!;
     assert.ok(install.includes(` ../synod/${filename}\n`));
     run(project, "sh", "-ec", install.replace("../synod/", `${QUIETLY.join(" ")} ./`));
@@ -169,26 +138,6 @@ describe("npm pack", () => {
       );
       return true;
     });
-  });
-
-  test("publint and Are The Types Wrong report nothing", () => {
-    run(project, join(ROOT, "node_modules/.bin/publint"), "run", archive, "--strict");
-    run(project, join(ROOT, "node_modules/.bin/attw"), archive);
-  });
-
-  test("an installation from a git URL has the same files", () => {
-    const consumer = scratchFolder();
-    const repository = join(consumer, "synod.git");
-    commitTree(repository, consumer);
-    writeFileSync(join(consumer, "package.json"), '{ "private": true }\n');
-    run(consumer, "npm", "install", ...QUIETLY, "--omit=optional", `git+file://${repository}`);
-    const installed = readdirSync(join(consumer, "node_modules/synod"), {
-      recursive: true,
-      withFileTypes: true,
-    })
-      .filter((entry) => entry.isFile())
-      .map((entry) => relative(join(consumer, "node_modules/synod"), join(entry.parentPath, entry.name)));
-    assert.deepEqual(installed.sort(), [...files].sort());
   });
 
   test("the program prints its version", () => {

@@ -69,7 +69,8 @@ function build(commit: string, folder: string): void {
   const config = join(folder, "tsconfig.json");
   const { compilerOptions, ...files } = JSON.parse(readFileSync(config, "utf8"));
   const unchecked = { ...compilerOptions, noCheck: true };
-  writeFileSync(config, JSON.stringify({ ...files, compilerOptions: unchecked }));
+  const withoutTests = { include: ["src"], exclude: [...(files.exclude ?? []), "**/*.test.ts"] };
+  writeFileSync(config, JSON.stringify({ ...files, ...withoutTests, compilerOptions: unchecked }));
   run("npm", "run", "build", "--prefer-offline");
   run("npm", "prune", "--omit=dev", "--ignore-scripts", "--no-audit", "--no-fund");
 }

@@ -3,7 +3,7 @@
 // release cannot read, but not before all members know them.
 
 import assert from "node:assert/strict";
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
@@ -15,7 +15,8 @@ import { startSynod } from "../../support/process.js";
 import { RealCluster } from "../../support/real-cluster.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
-import { earlierRelease, PREVIOUS_RELEASE, RELEASES } from "./earlier-release.js";
+import { PREVIOUS_RELEASE } from "./earlier-release.js";
+import { type Release, releaseAt, released, versionOf } from "./server-releases.js";
 import { Workload } from "./workload.js";
 
 const NOW = PROTOCOL_VERSION;
@@ -68,26 +69,6 @@ const NEWER: readonly Edit[] = [
   },
   { file: "src/server/kv/requests/codec.ts", find: "case KIND_PUT:", replace: "case 99: case KIND_PUT:" },
 ];
-
-interface Release {
-  readonly command: readonly [string, ...string[]];
-  /** The newest protocol version that it knows. */
-  readonly version: number;
-}
-
-function releaseAt(program: string, version: number): Release {
-  return { command: [process.execPath, program, "serve"], version };
-}
-
-function released(name: keyof typeof RELEASES): Release {
-  return releaseAt(earlierRelease(name), RELEASES[name].version);
-}
-
-/** The protocol version that the data directory of member `i` names. */
-function versionOf(cluster: RealCluster, i: number): number {
-  const [line] = readFileSync(join(cluster.dataDir(i), "identity"), "utf8").split("\n");
-  return (JSON.parse(line!) as { version: number }).version;
-}
 
 async function appliedBy(cluster: RealCluster, i: number): Promise<number> {
   return (await cluster.metric(i, "etcd_server_proposals_applied_total")) || 0;
@@ -247,51 +228,6 @@ test("so they are with discovery, a leader lease, a quota and users", async (t) 
     { key: btoa("app/a") },
     await logIn(cluster.endpoint(1), app),
   );
-});
-
-test("a cluster of 0.4.0 is not rolled, but started whole, and then waits until a lost member is removed", async (t) => {
-  const old = released("0.4.0");
-  const present = { command: releaseAt(PROGRAM, NOW).command };
-  const env = { SYNOD_PEER_SECRET: "a secret that only the members know" };
-  const cluster = await RealCluster.start(3, { command: old.command, discovers: true, env });
-  t.after(() => cluster.close());
-  const synod = (...args: string[]) => startSynod([...args, "--endpoints", cluster.endpoint(0)]).succeeded();
-  const logs = (i: number, pattern: RegExp) =>
-    until(
-      () => pattern.test(cluster.members[i]!.output),
-      () => cluster.outputs,
-      WAIT,
-    );
-  await until(() => [0, 1, 2].every((i) => versionOf(cluster, i) === old.version));
-  await synod("put", "color", "blue");
-
-  await cluster.signal(0, "SIGTERM");
-  cluster.launch(0, present);
-  await logs(0, /it runs Synod 0\.4\.0, .* first upgrade all members to Synod 0\.6\.0, or stop all/);
-  await cluster.restart(0, { command: old.command });
-  await synod("put", "shape", "round");
-
-  const members = await synod("member", "list");
-  await cluster.signal(2, "SIGKILL");
-  rmSync(cluster.dataDir(2), { recursive: true });
-  cluster.launch(2, present);
-  await logs(2, /cannot join the member at \S+ it runs Synod 0\.4\.0/);
-  assert.equal(await synod("member", "list"), members);
-
-  for (const i of [2, 1, 0]) await cluster.signal(i, "SIGKILL");
-  for (const i of [0, 1]) cluster.launch(i, present);
-  await cluster.leader();
-  await logs(1, /takes no commands until its upgrade is complete, and waits for member replica-3 /);
-  assert.match(await synod("get", "shape"), /round/);
-  assert.equal(versionOf(cluster, 0), old.version);
-  for (const route of ["health", "readyz"]) {
-    const answer = await fetch(`http://${cluster.endpoint(0)}/${route}`);
-    assert.equal(answer.status, 503);
-    assert.match(await answer.text(), /takes no commands until its upgrade is complete/);
-  }
-  await synod("member", "remove", "replica-3");
-  await synod("put", "shape", "square");
-  assert.match(await synod("get", "color"), /blue/);
 });
 
 test("members are upgraded to a newer protocol version in the same way, and then cannot go back", async (t) => {

@@ -1,5 +1,5 @@
 // Sessions of clients as part of the state: what a repeat gets, and what is kept for how long.
-// `verify/store/model.test.ts` covers the rest.
+// `verify/store/model.search.test.ts` covers the rest.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
 import { KvMachine } from "../machine.js";

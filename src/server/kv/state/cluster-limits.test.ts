@@ -1,5 +1,5 @@
-// The limits of the cluster as part of the state: which value holds, and what is refused. `verify/store/model.test.ts`
-// covers the count of live bytes through restarts and snapshots.
+// The limits of the cluster as part of the state: which value holds, and what is refused.
+// `verify/store/model.search.test.ts` covers the count of live bytes through restarts and snapshots.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { AlarmType, type TxnRequest } from "../../../transport/proto/gen/rpc.js";

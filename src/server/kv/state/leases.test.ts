@@ -1,5 +1,5 @@
-// Leases as part of the state: when an expiry counts, and how they are stored. `verify/store/model.test.ts` covers the
-// rest.
+// Leases as part of the state: when an expiry counts, and how they are stored. `verify/store/model.search.test.ts`
+// covers the rest.
 import assert from "node:assert/strict";
 import { Readable } from "node:stream";
 import { describe, test } from "node:test";
