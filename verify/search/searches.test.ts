@@ -30,7 +30,8 @@ test("every search runs at night, those with seeds also in CI, and the manual ha
 
 test("every suite is run, with options that the runner takes", () => {
   const scripts = ["package.json", ".ci/run", ".ci/nightly"].map((path) => readText(path)).join("\n");
-  for (const suite of [...SUITES, "ci --time real", "ci --time virtual"])
+  assert.ok(readText("test/check/main.ts").includes('runsOf("check")'));
+  for (const suite of [...SUITES.filter((name) => name !== "check"), "ci --time real", "ci --time virtual"])
     assert.match(scripts, new RegExp(`suite ${suite}(?:\\n|"| &&)`), suite);
   assert.deepEqual([...runsOf("ci", "real"), ...runsOf("ci", "virtual")].sort(), runsOf("ci").sort());
   for (const run of SUITES.flatMap((suite) => runsOf(suite))) {
