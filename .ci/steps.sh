@@ -1,5 +1,5 @@
 # How `run` runs its steps: in the foreground or in the background, each with its time, and with a summary at the end.
-# The first step that fails ends the run.
+# The first step that fails ends the run. With KEEP_GOING=1, the other steps still run, and the run fails at its end.
 
 declare -A jobs_by_name
 
@@ -31,7 +31,7 @@ step() {
   [ "$status" -eq 0 ] || line+="  FAILED"
   echo "${line//$scratch\//}" >>"$scratch/times"
   printf '== took %s, and %s of CPU time\n' "$(clock "$real")" "$(clock $((user + system)))"
-  return "$status"
+  [ "${KEEP_GOING:-}" = 1 ] || return "$status"
 }
 
 # begin NAME NICENESS COMMAND...: runs it in the background, in a process group of its own. `finish` shows its output.
@@ -62,10 +62,13 @@ run_part() {
   done
 }
 
-# Adds up the runners' own summaries, such as "pass 12".
+# Adds up the runners' own summaries: "pass 12", or in a step without such a line, "12 passed, 0 failed".
 sum_of() {
-  find "$scratch/logs" -name '*.log' -exec sed -nE "s/^[^a-z]*$1 ([0-9]+)\$/\1/p" {} + |
-    awk '{ all += $1 } END { print all + 0 }'
+  local log
+  find "$scratch/logs" -name '*.log' | while read -r log; do
+    sed -nE "s/^[^a-z]*$1 ([0-9]+)\$/\1/p" "$log" | grep . ||
+      grep -axE '[0-9]+ passed, [0-9]+ failed' "$log" | grep -oE "[0-9]+ $1" || true
+  done | awk '{ all += $1 } END { print all + 0 }'
 }
 
 close_steps() {
@@ -73,11 +76,12 @@ close_steps() {
   for job in $(jobs -pr); do kill -- "-$job" 2>/dev/null || true; done
   printf '\n%6s %6s %6s  %s\n' start took CPU step
   sort -n -s -t: -k1,1 -k2,2 "$scratch/times"
+  if [ "$status" -eq 0 ] && grep -q ' FAILED$' "$scratch/times"; then status=1; fi
   failed=$(sum_of fail)
   # Not every program that fails prints a summary.
   if [ "$status" -ne 0 ] && [ "$failed" -eq 0 ]; then failed=1; fi
   echo
-  grep -rhE --include='*.log' '^[0-9]+ of [0-9]+ planted bugs are due' "$scratch/logs" || echo 'no planted bugs were counted'
   printf '%s passed, %s failed, in %d s\n' "$(sum_of pass)" "$failed" "$SECONDS"
   rm -rf "$scratch"
+  exit "$status"
 }

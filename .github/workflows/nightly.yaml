@@ -34,11 +34,6 @@ jobs:
         env:
           TEST_KUBERNETES_DIR: /opt/kubernetes/bin
           SEED: ${{ inputs.seed }}
-      # Commit it when the planted bugs of CI no longer fit into their budget.
-      - uses: actions/upload-artifact@v4
-        with:
-          name: catches
-          path: verify/mutants/catches.txt
       - uses: actions/upload-artifact@v4
         if: failure()
         with:

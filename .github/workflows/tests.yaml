@@ -19,7 +19,20 @@ jobs:
       fail-fast: false
       matrix:
         part:
-          [quick, sqlite, system, etcd, programs, release, playground, chaos, simulators, searches, mutants]
+          [
+            lint,
+            quick,
+            sqlite,
+            system,
+            etcd,
+            programs,
+            release,
+            playground,
+            chaos,
+            simulators,
+            searches,
+            mutants,
+          ]
     runs-on: ubuntu-latest
     timeout-minutes: 45
     # .ci/run expects Debian and root. The tests of deploy/ create namespaces.

@@ -6,7 +6,7 @@ import { run } from "../support/process.js";
 
 async function runSteps(script: string): Promise<[status: number | string, summary: string, output: string]> {
   const all = `set -euo pipefail; source .ci/steps.sh; open_steps; ${script}`;
-  const { status, stdout } = await run("bash", ["-c", all], { cwd: ROOT });
+  const { status, stdout } = await run("bash", ["-c", all], { cwd: ROOT, env: { KEEP_GOING: "" } });
   return [
     status,
     /^(.*), in \d+ s\n$/.exec(stdout.slice(stdout.lastIndexOf("\n", stdout.length - 2) + 1))![1]!,
@@ -32,5 +32,19 @@ test("the first failure ends the run, wherever it is", async () => {
     const [status, summary, output] = await runSteps(`${script}; step echo pass 1`);
     assert.deepEqual([status, summary], [1, "0 passed, 1 failed"], script);
     assert.match(output, /FAILED/);
+  }
+});
+
+test("a step counts once, whichever forms of a summary it prints", async () => {
+  const [, summary] = await runSteps(
+    "step echo 12 passed, 0 failed; step printf 'pass 3\\n3 passed, 0 failed\\n'",
+  );
+  assert.equal(summary, "15 passed, 0 failed");
+});
+
+test("with KEEP_GOING, the steps after a failure run, and the run still fails", async () => {
+  for (const script of ["step false", "begin job 0 step false; finish job"]) {
+    const [status, summary] = await runSteps(`KEEP_GOING=1; ${script}; step echo pass 1`);
+    assert.deepEqual([status, summary], [1, "1 passed, 1 failed"], script);
   }
 });

@@ -196,8 +196,9 @@ test("a whole run of CI and the hosted workflow both have every part of .ci/run"
   const script = readText(".ci/run");
   const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
   assert.ok(script.includes(`PARTS=(${parts.join(" ")})`));
-  assert.ok(readText(".github/workflows/tests.yaml").includes(`[${parts.join(", ")}]`));
-  const whole = /^whole_run\(\) \{$[^}]*/m.exec(script)![0];
+  const jobs = /part:\s*\[([^\]]*)\]/.exec(readText(".github/workflows/tests.yaml"))![1]!;
+  assert.deepEqual(jobs.match(/\w+/g), parts);
+  const whole = /^whole_run\(\) \{$.*?^\}/ms.exec(script)![0];
   for (const part of parts)
     assert.match(whole, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
 });
