@@ -213,3 +213,16 @@ test("objects logged late: a logged call has no effect after the first batch, an
   assert.deepEqual(itemsOf(machine, "ada"), ["tea"]);
   await machine.durable.close();
 });
+
+test("objects batch outdated: a batch is skipped if the catalog has changed since its commands ran", async () => {
+  const machine = await opened(scratchFolder());
+  const empty = { isReservation: false, effectCount: 0, writes: [], endings: [], slow: null };
+  const batchFor = (generation: number): LogCommand =>
+    encodeOperation({ kind: "batch", batch: { ...empty, id: "first", after: null, generation } });
+  const outdated = batchFor(machine.objects.catalogRevision);
+  const entry = { ...machine.objects.ownEntries.get("cart")!, migrations: [2] };
+  execute(machine, { define: [1, new Map([["cart", entry]])] });
+  assert.equal(execute(machine, outdated), false);
+  assert.equal(execute(machine, batchFor(machine.objects.catalogRevision)), true);
+  await machine.durable.close();
+});

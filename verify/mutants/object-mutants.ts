@@ -14,7 +14,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/store/object-table.ts",
     find: "object.exists = row !== null;",
     replace: "object.exists ||= row !== null;",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "this is not a state that a JSON machine has written" },
   },
   {
     name: "objects cache refused",
@@ -22,7 +22,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/commands.ts`,
     find: "draft.reload(id);",
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: ["linearizable", "readsOwnCalls", "watchOrdered"] },
   },
   {
     name: "objects alarm kept",
@@ -30,7 +30,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/alarms.ts`,
     find: ".slice(1)",
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "alarmOnce" },
   },
   {
     name: "objects alarm early",
@@ -38,7 +38,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/alarms.ts`,
     find: "alarm === undefined || alarm.at > time",
     replace: "alarm === undefined",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "manyAlarms", check: "alarmNotEarly" },
   },
   {
     name: "objects alarm migrated",
@@ -46,7 +46,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/commands.ts`,
     find: "alarms: object.alarms, state",
     replace: "alarms: [], state",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "twoMigrations", check: "runsAtLast" },
   },
   {
     name: "objects once refusal",
@@ -54,7 +54,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/calls.ts`,
     find: "keepResult(run, id, once, resultId, encodeRefusal(error));",
     replace: ";",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "exactlyOnce" },
   },
   {
     name: "objects once command",
@@ -62,7 +62,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/calls.ts`,
     find: "resultIdOf(id, command, once)",
     replace: 'resultIdOf(id, "", once)',
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "toldTheTruth" },
   },
   {
     name: "objects once expired",
@@ -70,7 +70,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/pins.ts`,
     find: "row.due > now",
     replace: "true",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "lateRepeats", check: "resultsExpire" },
   },
   {
     name: "objects once in flight",
@@ -78,7 +78,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/pins.ts`,
     find: 'const row = draft.row("results", resultId);',
     replace: 'const row = draft.store.row("results", resultId);',
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "exactlyOnce" },
   },
   {
     name: "objects once unpinned",
@@ -86,7 +86,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/pins.ts`,
     find: "run.isLogged ? [] : effectsNamedIn(once)",
     replace: "[]",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "exactlyOnce" },
   },
   {
     name: "objects effect failed",
@@ -94,7 +94,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/node/leader/effects.ts",
     find: "const ending = failure === null",
     replace: "const ending = true",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "runsAtLast" },
   },
   {
     name: "objects watch first",
@@ -102,7 +102,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/node/watches.ts",
     find: "await this.#catchUp(options.signal);",
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "partitions", check: "watchOrdered" },
   },
   {
     name: "objects watch catalog",
@@ -110,7 +110,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: OBJECTS,
     find: "this.onChange(null);",
     replace: "",
-    caughtBy: { search: "shard-trials", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "deployUnderWatches", check: "watchComplete" },
   },
   {
     name: "objects migration late",
@@ -126,7 +126,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: OBJECTS,
     find: "after !== (this.lastBatch?.id ?? null) ||",
     replace: "(after === null && this.lastBatch !== null) ||",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "partitions", check: "linearizable" },
   },
   {
     name: "objects batch counted",
@@ -134,7 +134,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: RUNNER,
     find: "return this.#prefix + this.#batches.toString(36);",
     replace: "return String(Number(this.#flights.at(-1)?.id ?? this.#objects.lastBatch?.id ?? 0) + 1);",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "partitions", check: "batchIds" },
   },
   {
     name: "objects batch outdated",
@@ -142,7 +142,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: OBJECTS,
     find: " || generation !== this.catalogRevision",
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { tests: "src/objects/object-machine.test.ts" },
   },
   {
     name: "objects batch skipped",
@@ -150,7 +150,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: RUNNER,
     find: "isApplied === true",
     replace: "true",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "partitions", check: "callsInOrder" },
   },
   {
     name: "objects logged late",
@@ -166,7 +166,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: OPEN_CALLS,
     find: "new Set(all.filter(",
     replace: "new Set(all.reverse().filter(",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "partitions", check: "callsInOrder" },
   },
   {
     name: "objects class lost",
@@ -174,7 +174,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/node/calls/reruns.ts",
     find: "objects.recordBefore(rerun)",
     replace: "undefined",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "keepsClasses" },
   },
   {
     name: "objects endless again",
@@ -185,7 +185,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     also: [
       { file: "src/objects/node/leader/batch-maker.ts", find: "replica.hasSilentVoter", replace: "false" },
     ],
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "endlessCall", check: "costsOneNode" },
   },
   {
     name: "objects slow refused",
@@ -193,7 +193,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/limits.ts`,
     find: "finalMs === null",
     replace: "false",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "slowCall", check: "slowTakesEffect" },
   },
   {
     name: "objects slow unreserved",
@@ -201,7 +201,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: RUNNER,
     find: "return isOver ? null",
     replace: "return true ? null",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "slowCall", check: "slowTakesEffect" },
   },
   {
     name: "objects message kept",
@@ -209,7 +209,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: "removeFromInbox(run, queued);\n        return null;",
     replace: "return null;",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "messageOnce" },
   },
   {
     name: "objects message overtakes",
@@ -217,7 +217,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: 'const [queued] = messagesIn(draft, "inboxes", id);',
     replace: 'const queued = [...messagesIn(draft, "inboxes", id)].at(-1);',
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "messagesInOrder" },
   },
   {
     name: "objects message dropped",
@@ -225,7 +225,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: "error instanceof NotRun || message.isReturn",
     replace: "message.isReturn",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "abortedDeploy", check: "messageOnce" },
   },
   {
     name: "objects message blocks all",
@@ -234,7 +234,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     find: "const { count, failures } = inbox;",
     replace:
       "const { count, failures } = inbox; if (failures === 0 && objects.store.database.notes.countIds('failed [\"message\"') > 0) return pause(replica, 500);",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "abortedDeploy", check: "delaysNoOther" },
   },
   {
     name: "objects refusal dropped",
@@ -242,7 +242,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: " || message.isReturn",
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "failingRefunds", check: ["runsAtLast", "messagesInOrder"] },
   },
   {
     name: "objects shape ahead",
@@ -250,7 +250,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: OBJECTS,
     find: " && !this.knowsSafeDeploys",
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "renamedField", check: "expectedShape" },
   },
   {
     name: "objects shape behind",
@@ -258,7 +258,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/machine/reading.ts",
     find: 'fit === "behind"',
     replace: "false",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "renamedField", check: "expectedShape" },
   },
   {
     name: "objects shape never early",
@@ -266,7 +266,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/node/deploys/fitting-leader.ts",
     find: "await putMigrationsInForce(group);",
     replace: ";",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "renamedField", check: "deployFailsNoCall" },
   },
   {
     name: "objects migration skipped",
@@ -274,7 +274,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/machine/shapes.ts",
     find: "number < shapeOf(entry)",
     replace: "false",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "lateMerge", check: "the program no longer has it" },
   },
   {
     name: "objects letter dropped",
@@ -282,7 +282,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/messages.ts`,
     find: "!program.knowsSafeDeploys",
     replace: "true",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", check: "keepsDeadLetters" },
   },
   {
     name: "objects refusal kept",
@@ -290,7 +290,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: "src/objects/node/leader/effects.ts",
     find: "await forgetRefusals(group, cluster, refused);",
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "typo", check: "conservesMoney" },
   },
   {
     name: "objects refusal not final",
@@ -322,7 +322,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/attempts.ts`,
     find: "count >= 2",
     replace: "false",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "killerCommand", check: "costsItsObject" },
   },
   {
     name: "objects deleted results",
@@ -330,6 +330,6 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: `${RUN}/purging.ts`,
     find: 'deleteRows(run, "results", resultPrefixOf(type)),',
     replace: "",
-    caughtBy: { search: "objects", check: "" },
+    caughtBy: { search: "objects", scenario: "deletedType", check: "conservesMoney" },
   },
 ];

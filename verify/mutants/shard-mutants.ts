@@ -16,7 +16,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (outcomes.has(number))",
     replace: "if (false)",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "lossyLinks", check: "exactlyOnce" },
   },
   {
     name: "shards call late",
@@ -33,7 +33,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: TO_SHARD,
     find: "view.self, view.incarnation",
     replace: "view.self, 1",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "singleCopies", check: "toldTheTruth" },
   },
   {
     name: "shards refusal early",
@@ -42,7 +42,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     find: "this.done.push({ job, result: objects.perform(run, job.task) });",
     replace:
       "const result = objects.perform(run, job.task); this.done.push({ job, result }); if (result instanceof Uint8Array) job.asker.resolve(result);",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "lossyLinks", check: "toldTheTruth" },
   },
   {
     name: "shards query elsewhere",
@@ -50,7 +50,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: TO_SHARD,
     find: "return isRead &&",
     replace: "return false &&",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "lossyLinks", check: "ownProgram" },
   },
   {
     name: "shards receipt ignored",
@@ -58,7 +58,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/machine/run/messages.ts",
     find: "records.slice(Math.max(0, known + 1 - first))",
     replace: "records",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "lossyLinks", check: "messageOnce" },
   },
   {
     name: "shards parcel forgotten",
@@ -66,7 +66,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/node/leader/messages.ts",
     find: "await deliver(group, cluster, parcel);",
     replace: "void deliver(group, cluster, parcel).catch(() => {});",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "singleCopies", check: "runsAtLast" },
   },
   {
     name: "shards sessions unsaved",
@@ -74,7 +74,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/machine/saved-objects.ts",
     find: "= head.sessions;",
     replace: "= undefined;",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "lossyLinks", check: "sameResults" },
   },
   {
     name: "shards doubt forgotten",
@@ -82,7 +82,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/node/calls/open-calls.ts",
     find: "call.isInDoubt ||= mayHaveEffect;",
     replace: "",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { tests: "src/objects/node/calls/open-calls.test.ts" },
   },
   {
     name: "shards one disk full",
@@ -99,7 +99,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: TO_SHARD,
     find: "[...this.#sent.values(), ...this.#streams.values()]",
     replace: "[...this.#sent.values()]",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "singleCopies", check: "watchComplete" },
   },
   {
     name: "shards keys unsorted",
@@ -107,7 +107,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/routing/merged.ts",
     find: "head.bytes.compare(bytes) > 0",
     replace: "head.id > id",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "singleCopies", check: "listsKeys" },
   },
   {
     name: "shards loss unnoticed",
@@ -115,7 +115,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/mesh/multiplexer.ts",
     find: "position !== channel.received",
     replace: "false",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { tests: "src/objects/shards/mesh/multiplexer.test.ts" },
   },
   {
     name: "shards deleted by plan",
@@ -124,7 +124,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     find: "return this.#removed.has(id);",
     replace:
       "return this.#removed.has(id) || !this.#view.plan.wanted[this.#shard].includes(this.#view.self);",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "slowDrain", check: "progress" },
   },
   {
     name: "shards founded again",
@@ -132,7 +132,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: "mayFound &&",
     replace: "",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "deletedCopies", check: "keepsRightDisk" },
   },
   {
     name: "shards removed first",
@@ -140,7 +140,11 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/host/next-change.ts",
     find: "if (missing !== undefined)",
     replace: 'if (leaving) return { kind: "remove", id: leaving.id }; if (missing !== undefined)',
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: {
+      search: "shard-trials",
+      scenario: "calmDrain",
+      check: "a voter leaves only when its successor votes",
+    },
   },
   {
     name: "shards impatient",
@@ -148,7 +152,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: "!overdue.includes(node) &&",
     replace: "view.nodes.has(node) &&",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "briefAbsence", check: "staysPut" },
   },
   {
     name: "shards move together",
@@ -156,7 +160,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: "=> isMoving(shard) &&",
     replace: "=> false &&",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "calmDrain", check: "oneMove" },
   },
   {
     name: "shards node cut off",
@@ -172,7 +176,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
         replace: "false",
       },
     ],
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "calmDrain", check: "oneMove" },
   },
   {
     name: "shards needed node replaced",
@@ -180,7 +184,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/members/goals.ts",
     find: "of givenUp(roster, outcome.roster)",
     replace: "of []",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "forgottenVolumes", check: "healsEvenly" },
   },
   {
     name: "shards needed node dropped",
@@ -188,7 +192,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/members/steps.ts",
     find: "whyNeeded(view, member) === null",
     replace: "true",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "lateReplacement", check: "healsEvenly" },
   },
   {
     name: "shards ready when restarted",
@@ -196,7 +200,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: READINESS,
     find: "plan.arrived?.includes(self) === false;",
     replace: "this.#hasStartedEmpty;",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "replacedInTurn", check: "readyMeansWhole" },
   },
   {
     name: "shards never ready",
@@ -204,7 +208,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: READINESS,
     find: "isNew && !hasArrived",
     replace: "!hasArrived",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "allButOneRestart", check: "progress" },
   },
   {
     name: "shards ready without copy",
@@ -212,7 +216,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: READINESS,
     find: "lacking === undefined",
     replace: "true",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "deletedCopies", check: "readyMeansServing" },
   },
   {
     name: "shards wrong option joins",
@@ -220,7 +224,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/startup/decide.ts",
     find: "shards: assignment.shards",
     replace: "shards: undefined",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "wrongNodeAdded", check: "refusesWrongOptions" },
   },
   {
     name: "shards wrong option enters",
@@ -228,7 +232,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/discovery/founding.ts",
     find: "otherShards !== null",
     replace: "false",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "wrongNodeDiscovers", check: "refusesWrongOptions" },
   },
   {
     name: "shards full database forgets",
@@ -236,7 +240,11 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/store/database.ts",
     find: "table.rolledBack()",
     replace: "table.committed()",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: {
+      search: "shards",
+      scenario: "fullLeader",
+      check: ["sameResults", "listsKeys", "linearizable"],
+    },
   },
   {
     name: "shards version early",
@@ -244,7 +252,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/host/copy.ts",
     find: "this.#view.plan.version,",
     replace: "99,",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "upgrade", check: "progress" },
   },
   {
     name: "shards version stuck",
@@ -252,7 +260,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/host/copy.ts",
     find: "if (isUpgraded)",
     replace: "if (false)",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "upgrade", check: "progress" },
   },
   {
     name: "shards zones ignored",
@@ -260,7 +268,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: PLACEMENT,
     find: "return zones[node]",
     replace: "return false",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { tests: "src/objects/shards/placement/layout.test.ts" },
   },
   {
     name: "shards leaders piled",
@@ -268,7 +276,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: PLACEMENT,
     find: "ledBy(busy) - 2",
     replace: "ledBy(busy) - 99",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { tests: "src/objects/shards/placement/layout.test.ts" },
   },
   {
     name: "shards target removed",
@@ -276,7 +284,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/host/next-change.ts",
     find: "leastVoters: wanted.length",
     replace: "leastVoters: 0",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "abandonedMove", check: "keepsTolerance" },
   },
   {
     name: "shards drain hasty",
@@ -284,7 +292,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: "!absent.every(votes)",
     replace: "absent.length > 0",
-    caughtBy: { search: "shard-trials", check: "" },
+    caughtBy: { tests: "src/objects/shards/placement/next-step.test.ts" },
   },
   {
     name: "shards window shut",
@@ -292,7 +300,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/mesh/multiplexer.ts",
     find: "channel.acknowledged = acknowledged;",
     replace: "",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "tinyWindow", check: ["runsAtLast", "watchComplete"] },
   },
   {
     name: "shards votes in one zone",
@@ -300,7 +308,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: STEP,
     find: "= nextVoter(voters, learners, zones)",
     replace: "= nextVoter(voters, learners, {})",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { tests: "src/objects/shards/placement/next-step.test.ts" },
   },
   {
     name: "shards backup partial",
@@ -308,7 +316,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/backups/backups.ts",
     find: "if (!caveats?.missing.includes(shard))",
     replace: "if (shard > 0 && !caveats?.missing.includes(shard))",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "calmBackup", check: "backsUp" },
   },
   {
     name: "shards backup unchecked",
@@ -326,7 +334,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     find: "await Promise.all(opened.map((stream) => stream.next()));",
     replace:
       "for (const stream of opened) { await stream.next(); const piece = stream.next(); await piece; const { next } = stream; stream.next = () => { stream.next = next; return piece; }; }",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "calmBackup", check: "oneInstant" },
   },
   {
     name: "shards backup unlabelled",
@@ -334,7 +342,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/backups/backups.ts",
     find: "rows.caveats = caveats;",
     replace: "",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "lostShard", check: "savesSurvivors" },
   },
   {
     name: "shards salvage needs majority",
@@ -342,7 +350,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/host/backup-values.ts",
     find: "return asItIs(group);",
     replace: "return current(group);",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "lostMajority", check: "savesSurvivors" },
   },
   {
     name: "shards salvage silent",
@@ -350,7 +358,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/backups/salvaging.ts",
     find: "return { stale, missing };",
     replace: "return { stale: [], missing };",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "lostMajority", check: "savesSurvivors" },
   },
   {
     name: "shards salvage hasty",
@@ -358,7 +366,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/backups/salvaging.ts",
     find: "streams.options.requestTimeoutMs",
     replace: "0",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "lostShard", check: "savesSurvivors" },
   },
   {
     name: "shards restore empty",
@@ -366,7 +374,11 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/shards/host/copy-backups.ts",
     find: "if (restored === undefined)",
     replace: "if (true)",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: {
+      search: "shards",
+      scenario: "restoredCluster",
+      check: ["linearizable", "watchOrdered", "listsKeys"],
+    },
   },
   {
     name: "shards results astray",
@@ -374,7 +386,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: REGROUPING,
     find: "OWNERS[table](row)",
     replace: 'table === "results" ? row.id : OWNERS[table](row)',
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "calmBackup", check: "backsUp" },
   },
   {
     name: "shards restore repeats",
@@ -382,7 +394,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: REGROUPING,
     find: "number <= (this.#receipts.get(channel) ?? 0)",
     replace: "false",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "calmBackup", check: ["backsUp", "oneInstant"] },
   },
   {
     name: "shards restore drops",
@@ -390,7 +402,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: REGROUPING,
     find: "number <= (this.#receipts.get(channel) ?? 0)",
     replace: "true",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shards", scenario: "calmBackup", check: "oneInstant" },
   },
   {
     name: "shards minority complete",
@@ -398,7 +410,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/offline/surviving-shard.ts",
     find: "!read.includes(voter)",
     replace: "false",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "someStoppedNodes", check: "savesStopped" },
   },
   {
     name: "shards one log saved",
@@ -406,6 +418,6 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
     file: "src/objects/offline/surviving-shard.ts",
     find: "[...logs.values()], slot",
     replace: "[...logs.values()].slice(-1), slot",
-    caughtBy: { search: "shards", check: "" },
+    caughtBy: { search: "shard-trials", scenario: "allStoppedNodes", check: "savesStopped" },
   },
 ];

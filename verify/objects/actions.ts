@@ -1,4 +1,5 @@
 // Draws the arguments of commands, with all that they will cause: alarms, effects and messages.
+import type { Dice } from "../dice.js";
 import type { Site } from "../server/world/site.js";
 import {
   type Action,
@@ -21,11 +22,13 @@ interface Occasion extends Address {
 
 export class Actions {
   readonly #site: Site;
+  readonly #dice: Dice;
   /** The last id. */
   count = 0;
 
   constructor(site: Site) {
     this.#site = site;
+    this.#dice = site.dice.fork("actions");
   }
 
   /** One that succeeds. */
@@ -36,7 +39,7 @@ export class Actions {
 
   /** An alarm fails only for a while. */
   draw(occasion: Occasion): Action {
-    const { dice } = this.#site;
+    const dice = this.#dice;
     const { kind, at } = occasion;
     const steps: Step[] = [];
     for (let left = dice.below(kind === "call" ? 3 : 2); left > 0; left -= 1)
@@ -49,20 +52,20 @@ export class Actions {
   }
 
   #drawSteps(occasion: Occasion, number: number): Step[] {
-    const { dice } = this.#site;
+    const dice = this.#dice;
     // These are sure to be in force.
     const command = dice.pick([occasion.command, ...commandsIn(Release.first)]);
-    const kind = dice.weighted({ schedule: 4, cancel: 1, effect: 2, send: 2 });
+    const kind = dice.chooseWeighted("step", { schedule: 4, cancel: 1, effect: 2, send: 2 });
     if (kind === "cancel") return [{ kind, command }];
     if (kind === "effect") return [{ kind, number }];
     if (kind === "send") return this.#drawSends(occasion, number);
-    const at = occasion.at + dice.below(dice.pick([600, 3000]));
+    const at = occasion.at + dice.below(dice.choose("maxAlarmDelayMs", [600, 3000]));
     return [{ kind, command, at, action: this.draw({ ...occasion, kind: "alarm", command, at }) }];
   }
 
   /** Most go to the next room, and some come in a row, so that their order matters. */
   #drawSends({ key, at }: Occasion, number: number): Send[] {
-    const { dice } = this.#site;
+    const dice = this.#dice;
     const to: Address = dice.chance(0.5)
       ? { type: "room", key: KEYS[(KEYS.indexOf(key) + 1) % KEYS.length]! }
       : { type: dice.pick(["room", "cart"]), key: dice.pick(KEYS) };
@@ -76,13 +79,14 @@ export class Actions {
   /** Steps that begin a chain of messages from room to room, each of which sends the next. */
   chain(length: number, number = 0): Send[] {
     if (length === 0) return [];
-    const to = { type: "room", key: this.#site.dice.pick(KEYS) } as const;
+    const to = { type: "room", key: this.#dice.pick(KEYS) } as const;
     return [this.send(to, "one", this.plain(this.chain(length - 1)), number)];
   }
 
   send(to: Address, command: string, given: Action, number: number): Send {
-    const { dice, log } = this.#site;
-    const refundFailsUntil = dice.chance(0.1) ? log.time.wallNow() + dice.below(1500) : 0;
+    const { log } = this.#site;
+    const dice = this.#dice;
+    const refundFailsUntil = dice.decide("refundFails", 0.1) ? log.time.wallNow() + dice.below(1500) : 0;
     const action = { ...given, cents: 1 + dice.below(1000), refundFailsUntil };
     return { kind: "send", ...to, number, command, action, wantsRefund: dice.chance(0.7) };
   }

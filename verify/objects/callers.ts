@@ -1,6 +1,8 @@
 // Sends random commands, repeats those with `once` through any node, and checks what the callers are told.
+
 import { CommandRefused, isBusy, NoSpace, OutcomeUnknown } from "../../src/library/replica/calls/errors.js";
 import { type EffectContext, ObjectFailed } from "../../src/objects/index.js";
+import type { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
 import { Actions } from "./actions.js";
 import type { Cluster } from "./cluster.js";
@@ -59,6 +61,7 @@ type Told = { readonly result: unknown } | { readonly error: Error };
 
 export class Callers {
   readonly #cluster: Cluster;
+  readonly #dice: Dice;
   readonly #actions: Actions;
   readonly #repeatable: Call[] = [];
   readonly #repeated = new Set<Call>();
@@ -67,12 +70,13 @@ export class Callers {
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
+    this.#dice = cluster.site.dice.fork("callers");
     this.#actions = new Actions(cluster.site);
   }
 
   /** Resolves with whether the command was answered. */
   call(running: Running, givenType?: TypeName, givenKey?: string): Promise<boolean> {
-    const { dice } = this.#cluster.site;
+    const dice = this.#dice;
     const type = givenType ?? dice.pick(typesIn(running.release));
     const key = givenKey ?? dice.pick(KEYS);
     const command = dice.pick(commandsIn(givenKey === undefined ? running.release : Release.first));
@@ -102,7 +106,8 @@ export class Callers {
     kind: "call" | "alarm" | "message",
     command = "two",
   ): Call {
-    const { dice, log } = this.#cluster.site;
+    const { log } = this.#cluster.site;
+    const dice = this.#dice;
     const actions = this.#actions;
     const slow = { ...actions.plain(), slowness };
     const step =
@@ -147,10 +152,10 @@ export class Callers {
   }
 
   async repeat(running: Running): Promise<void> {
-    const { dice } = this.#cluster.site;
+    const dice = this.#dice;
     const known = this.#repeatable.filter((call) => hasCommand(running.release, call));
     if (known.length === 0) return;
-    const call = dice.pick(known.slice(-dice.pick([1, 5, 100])));
+    const call = dice.pick(known.slice(-dice.choose("repeatsAmongLast", [1, 5, 100])));
     this.#repeated.add(call);
     await this.send(running, call);
   }
@@ -183,7 +188,7 @@ export class Callers {
     const isFirst = call.effect === undefined && !this.#repeated.has(call);
     if (isFirst && running.machine.restores === restores) this.#checkClass(running, call, execution, told);
     this.#checkOrder(running, call, execution);
-    if (site.dice.chance(0.2)) await this.#checkLocalRead(running, call, execution);
+    if (this.#dice.chance(0.2)) await this.#checkLocalRead(running, call, execution);
     return true;
   }
 
@@ -200,7 +205,7 @@ export class Callers {
 
   /** Resolves with null if the command was not answered. */
   async #attempt(running: Running, call: Call, { isPatient, objects }: Manner): Promise<Told | null> {
-    const { dice } = this.#cluster.site;
+    const dice = this.#dice;
     const { type, key, command, action, once, executions } = call;
     const impatience = new AbortController();
     const { signal } = impatience;

@@ -1,6 +1,8 @@
 // Makes what happens in one object the cause of what happens in another, which may be in another shard. A backup that
 // has such a result must have its cause.
+
 import type { EffectContext } from "../../src/objects/index.js";
+import type { Dice } from "../dice.js";
 import type { Callers } from "./callers.js";
 import type { Cluster } from "./cluster.js";
 import type { Call } from "./model.js";
@@ -15,17 +17,19 @@ export class Causes {
   /** While it is set, half of the effects that run for the first time get a call to make, and otherwise a few. */
   isRelaying = false;
   readonly #cluster: Cluster;
+  readonly #dice: Dice;
   readonly #callers: Callers;
 
   constructor(cluster: Cluster, callers: Callers) {
     this.#cluster = cluster;
+    this.#dice = cluster.site.dice.fork("causes");
     this.#callers = callers;
     cluster.inEffect = (name, context, running) => this.#relay(name, context, running);
   }
 
   /** Resolves with whether the effect has done its work. Its id is the `once` of its call, as in a saga. */
   async #relay(name: string, { id, objects }: EffectContext, running: Running): Promise<boolean> {
-    const { dice } = this.#cluster.site;
+    const dice = this.#dice;
     if (!this.relays.has(name)) {
       const address = { type: dice.pick(typesIn(running.release)), key: dice.pick(KEYS) };
       const makesCall = dice.chance(this.isRelaying ? 0.5 : 0.2);
@@ -41,7 +45,7 @@ export class Causes {
 
   /** A caller who makes each call as soon as the last one is answered, until `isOver`. */
   async chain(isOver: () => boolean): Promise<void> {
-    const { dice } = this.#cluster.site;
+    const dice = this.#dice;
     for (let made = 0; made < MOST_CALLS_IN_CHAIN && !isOver(); made += 1) {
       const { serving } = this.#cluster;
       if (serving.length === 0) return;

@@ -1,8 +1,7 @@
 // The machines of one run, and the model that follows their logs.
-import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import type { ArchiveCheck } from "../archive/archive-check.js";
-import { Dice } from "../dice.js";
+import type { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
 import { RunLog } from "../server/world/run-log.js";
 import { drawSettings, nameOf, type Settings } from "../server/world/settings.js";
@@ -41,12 +40,13 @@ export class Cluster implements Surroundings {
   /** The ids of the actions that have frozen a process. */
   readonly #endless = new Set<number>();
 
-  constructor(seed: number, drawOwn?: (dice: Dice) => Partial<Settings>) {
-    const dice = new Dice(seed);
+  constructor(dice: Dice, drawOwn?: (dice: Dice) => Partial<Settings>) {
     const log = new RunLog(this.time.queue);
-    const first = dice.chance(0.35) ? PREVIOUS_VERSION : PROTOCOL_VERSION;
-    const versions = [first, PROTOCOL_VERSION] as const;
-    const settings = { ...drawSettings(dice), replaceAfterMs: undefined, versions, ...drawOwn?.(dice) };
+    const settings = {
+      ...drawSettings(dice.fork("settings")),
+      replaceAfterMs: undefined,
+      ...drawOwn?.(dice.fork("own settings")),
+    };
     const noStore = (): never => {
       throw new Error("a node has no key-value store");
     };
@@ -128,7 +128,8 @@ export class Cluster implements Surroundings {
 
   /** Starts the machines that are down, and after a while those that are frozen, for ever. */
   async supervise(): Promise<void> {
-    for (const { log, dice } = this.site; ; await log.sleep(LOOK_MS)) {
+    const dice = this.site.dice.fork("supervisor");
+    for (const { log } = this.site; ; await log.sleep(LOOK_MS)) {
       for (const machine of this.machines) {
         if (machine.isFrozen && this.restartsFrozen && dice.chance(0.03)) machine.stop(false);
         if (machine.running === null && machine.downUntil <= log.now) machine.start();
@@ -162,7 +163,7 @@ export class Cluster implements Surroundings {
   /** Does nothing if no node serves. */
   async withAnyNode(use: (running: Running) => Promise<unknown>): Promise<void> {
     if (this.serving.length === 0) return;
-    const running = this.site.dice.pick(this.serving);
+    const running = this.site.dice.fork("any node").pick(this.serving);
     await this.unlessEnded(running, use(running));
   }
 

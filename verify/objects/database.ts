@@ -1,10 +1,12 @@
 // The database of one replica of objects: a real file, which a crash takes back to the last commit.
+
 import { sleep } from "../../src/base/wait.js";
 import { DurableLife } from "../../src/testing/durable-life.js";
 import { type Files, MachineFolder, NO_FILES } from "../../src/testing/machine-folder.js";
 import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import type { Dice } from "../dice.js";
 import type { Site } from "../server/world/site.js";
 
 const COMMIT_MS = [100, 1000, 3000];
@@ -12,14 +14,16 @@ const COMMIT_MS = [100, 1000, 3000];
 export class Database {
   readonly #site: Site;
   readonly #time: PassingTime;
+  readonly #dice: Dice;
   #files = NO_FILES;
   #durable: DurableLife | null = null;
   /** Gives the machine that was opened last its own methods back. */
   #unwrap = (): void => {};
 
-  constructor(site: Site, time: PassingTime) {
+  constructor(site: Site, time: PassingTime, dice: Dice) {
     this.#site = site;
     this.#time = time;
+    this.#dice = dice;
   }
 
   /** What a power failure would leave. */
@@ -29,7 +33,7 @@ export class Database {
 
   /** `follow` is called when the machine is open, and may replace its methods. */
   async open(life: ProcessLife, machine: SomeMachine, follow: () => void): Promise<SomeMachine> {
-    const { dice, log } = this.#site;
+    const { log } = this.#site;
     // A process that has died gets no further.
     await sleep(life, 0);
     // After a restore that found the disk full, the replica has closed its machine, and now opens it again.
@@ -43,7 +47,9 @@ export class Database {
       this.#files = files;
     };
     this.#durable = new DurableLife({ time: this.#time, process: life, folder, onSynced });
-    Object.assign(machine.durable!, { commitAfter: { bytes: 1 << 20, ms: dice.pick(COMMIT_MS) } });
+    Object.assign(machine.durable!, {
+      commitAfter: { bytes: 1 << 20, ms: this.#dice.choose("commitMs", COMMIT_MS) },
+    });
     try {
       await folder.open(
         () => machine,
@@ -64,7 +70,7 @@ export class Database {
 
   /** A commit in progress survives by chance. */
   end(): void {
-    this.#durable?.losePower(this.#site.dice);
+    this.#durable?.losePower(this.#dice);
     this.#durable?.end();
     this.#durable = null;
   }

@@ -11,13 +11,14 @@ export const FAULTS_MS = 12_000;
 
 /** One fault, at a random time. Resolves when it is over. */
 export async function injectFault({ site, model, machines }: Cluster, withinMs = FAULTS_MS): Promise<void> {
-  const { dice, log } = site;
+  const { log } = site;
+  const dice = site.dice.fork("fault");
   await log.sleep(dice.below(withinMs));
   const leader = machines.find(({ isLeader }) => isLeader);
   const machine = (dice.chance(0.5) ? leader : undefined) ?? dice.pick(machines);
   const life = machine.process?.life;
-  const ms = dice.below(dice.pick([100, 3000]));
-  const kind = dice.weighted({ crash: 3, blackout: 1, close: 2, cut: 4, pause: 1, clock: 2 });
+  const ms = dice.below(dice.choose("maxFaultMs", [100, 3000]));
+  const kind = dice.chooseWeighted("fault", { crash: 3, blackout: 1, close: 2, cut: 4, pause: 1, clock: 2 });
   if (!injects(kind)) return;
   if (kind === "clock") machine.moveClock(dice.pick([ms, -ms]));
   else if (kind === "cut") await cutOff(site, [machine, ...machines.filter(() => dice.chance(0.2))], ms);
@@ -46,7 +47,8 @@ async function cutOff(site: Site, machines: readonly NodeMachine[], ms: number):
 
 /** An operator gives one node a wrong clock for a while. Each group needs another voter whose clock can be compared. */
 export async function setWrongYear({ site, model, machines }: Cluster): Promise<void> {
-  const { dice, log } = site;
+  const { log } = site;
+  const dice = site.dice.fork("wrong year");
   await log.sleep(dice.below(FAULTS_MS));
   await dice.pick(machines).withWrongYear(() => {
     model.reached.add("a clock is a year ahead");
@@ -59,7 +61,8 @@ export async function upgradeSynod(
   cluster: Cluster,
   beforeLast?: (machine: NodeMachine) => Promise<void>,
 ): Promise<void> {
-  const { dice, log, settings } = cluster.site;
+  const { log, settings } = cluster.site;
+  const dice = cluster.site.dice.fork("upgrade");
   const old = cluster.machines.filter(({ version }) => version < settings.versions[1]);
   for (const machine of old) {
     await log.sleep((dice.next() * FAULTS_MS) / Math.max(3, old.length));
@@ -77,7 +80,8 @@ export async function upgradeSynod(
 /** A node is replaced: by itself with an empty disk, or by a new one that joins first. */
 export async function replaceNode(cluster: Cluster): Promise<void> {
   const { site, model } = cluster;
-  const { dice, log, settings } = site;
+  const { log, settings } = site;
+  const dice = site.dice.fork("replacement");
   await log.sleep(dice.below(FAULTS_MS / 2));
   await cluster.whole();
   const old = dice.pick(cluster.withState);

@@ -20,7 +20,6 @@ import { driver } from "../../src/sqlite/machines-for-tests.js";
 import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import type { ArchiveCheck } from "../archive/archive-check.js";
-import { Dice } from "../dice.js";
 import { Machine } from "../server/world/machine.js";
 import { Process } from "../server/world/process.js";
 import type { Site } from "../server/world/site.js";
@@ -98,7 +97,7 @@ export class NodeMachine extends Machine {
   constructor(world: Surroundings, name: string, release: number) {
     super(world.site, name, world.site.freeAddress(), world.site.settings.versions[1]);
     this.#world = world;
-    this.#database = new Database(world.site, world.time);
+    this.#database = new Database(world.site, world.time, this.dice.fork("database"));
     this.release = release;
     this.account = world.account;
     if (world.site.machines.length < world.site.settings.size) this.version = world.site.settings.versions[0];
@@ -153,7 +152,7 @@ export class NodeMachine extends Machine {
     const { release, account } = this;
     const process = new Process(site, this);
     const { replica, ownOptions } = this.replicaPlan();
-    const cacheSize = site.dice.pick(CACHE_SIZES);
+    const cacheSize = this.dice.pick(CACHE_SIZES);
     const edition = this.#drawEdition();
     const objects = {
       ...this.#programIn(process, edition),
@@ -195,7 +194,7 @@ export class NodeMachine extends Machine {
   }
 
   #drawEdition(): Edition {
-    const dice = new Dice(this.#world.site.dice.below(2 ** 32));
+    const dice = this.dice.fork("edition");
     this.#starts += 1;
     const name = `${this.name}${this.#starts}`;
     return { release: this.release, name, fee: dice.below(10), random: () => dice.below(2 ** 32) };
@@ -253,17 +252,18 @@ export class NodeMachine extends Machine {
 
   #decodeEffect({ life }: Process): Observer["onEffect"] {
     const { model, site } = this.#world;
+    const dice = this.dice.fork("effects");
     return async (name, context) => {
       try {
         model.beginEffect(name, context);
       } catch (error) {
         site.log.fail(error);
       }
-      await sleep(life, site.dice.pick([1, 30, 600]));
+      await sleep(life, dice.choose("effectMs", [1, 30, 600]));
       // The process may have died in the instant in which its timer fired.
       if (!life.isAlive) return new Promise(() => {});
       const hasWorked = await this.#world.inEffect?.(name, context, this.running!).catch(site.log.fail);
-      if (hasWorked === false || context.signal.aborted || site.dice.chance(0.05))
+      if (hasWorked === false || context.signal.aborted || dice.chance(0.05))
         throw new Error("the effect fails");
       model.endEffect(name);
     };
@@ -322,6 +322,6 @@ export class NodeMachine extends Machine {
 
   override wipe(): void {
     super.wipe();
-    this.#database = new Database(this.#world.site, this.#world.time);
+    this.#database = new Database(this.#world.site, this.#world.time, this.dice.fork("database"));
   }
 }

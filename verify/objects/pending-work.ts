@@ -26,10 +26,11 @@ export async function listed({ node }: Running, options: PendingOptions): Promis
 /** Cancels one of those that a node lists, if there are any. */
 export async function cancelOne(cluster: Cluster, running: Running): Promise<void> {
   const { model, site } = cluster;
+  const dice = site.dice.fork("canceled work");
   try {
-    const items = await listed(running, { kind: site.dice.pick(["alarm", "effect", "message", "message"]) });
+    const items = await listed(running, { kind: dice.pick(["alarm", "effect", "message", "message"]) });
     if (items.length === 0) return;
-    const item = site.dice.pick(items);
+    const item = dice.pick(items);
     const { kind, id } = item;
     const before = model.canceled.length;
     if (kind !== "alarm") model.names.set(id, workOf(item).name);
@@ -46,7 +47,8 @@ export async function cancelOne(cluster: Cluster, running: Running): Promise<voi
 
 /** Goes on until the faults end. */
 export async function cancelSome(cluster: Cluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("cancellations");
   for (const end = log.now + FAULTS_MS - 1000; log.now < end; await log.sleep(dice.below(1000)))
     if (cluster.serving.length > 0) cancelOne(cluster, dice.pick(cluster.serving)).catch(log.fail);
 }

@@ -1,6 +1,8 @@
 // Queries, listings and watches, each checked against the histories of the objects.
+
 import { isDeepStrictEqual } from "node:util";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
+import type { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
 import { DRIFT } from "../server/world/process.js";
 import { tolerate } from "./callers.js";
@@ -27,17 +29,20 @@ interface Watch {
 
 export class Readers {
   readonly #cluster: Cluster;
+  readonly #dice: Dice;
   readonly #watches = new Set<Watch>();
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster;
+    this.#dice = cluster.site.dice.fork("readers");
   }
 
   async query(running: Running, type: TypeName, key: string): Promise<void> {
     const {
       model,
-      site: { dice, log },
+      site: { log },
     } = this.#cluster;
+    const dice = this.#dice;
     const { history } = model.object(type, key);
     const ageMs = dice.pick([0, 0, 0, 300, Number.POSITIVE_INFINITY]);
     const options = ageMs === 0 ? {} : Number.isFinite(ageMs) ? { maxAgeMs: ageMs } : { local: true };
@@ -60,8 +65,9 @@ export class Readers {
   async list(running: Running, type: TypeName): Promise<void> {
     const {
       model,
-      site: { dice, log },
+      site: { log },
     } = this.#cluster;
+    const dice = this.#dice;
     const [prefix, after] = [0, 1].map(() => (dice.chance(0.3) ? dice.pick(KEYS) : "")) as [string, string];
     const pageSize = dice.pick([1, 2, 100]);
     const wanted = KEYS.slice(KEYS.indexOf(after) + 1).filter((key) => key.startsWith(prefix));
@@ -88,8 +94,9 @@ export class Readers {
   async watch(running: Running, type: TypeName, key: string): Promise<void> {
     const {
       model,
-      site: { dice, log },
+      site: { log },
     } = this.#cluster;
+    const dice = this.#dice;
     const { history } = model.object(type, key);
     const { process, node } = running;
     const watch: Watch = { running, type, key };
@@ -145,7 +152,7 @@ export class Readers {
   /** Once a node has forgotten that its copy has failed a request, its own program must answer queries and watches. */
   async checkOwnPrograms(): Promise<void> {
     const cluster = this.#cluster;
-    const { dice } = cluster.site;
+    const dice = this.#dice;
     const address = dice.pick(addressesIn(Release.first));
     let flaw = "no node with a copy answers";
     const isOwn = async (): Promise<boolean> => {

@@ -1,15 +1,19 @@
 // Ready means that calls work, on simulated nodes with and without shards.
+
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { type TestContext, test } from "node:test";
 import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { decodeMessage } from "../../src/library/wire/message-codec.js";
 import { Hub } from "../../src/objects/shards/hub.js";
+import { Dice } from "../dice.js";
+import { inScenario } from "../scenario.js";
 import { Callers } from "./callers.js";
 import { Cluster } from "./cluster.js";
 import type { NodeMachine } from "./node-machine.js";
 import { KEYS, Release } from "./program.js";
 import { runIn } from "./run.js";
+import { SMALL } from "./shards/scenarios.js";
 import { ShardCluster } from "./shards/shard-cluster.js";
 
 const ROOM = { type: "room", key: KEYS[0]! } as const;
@@ -59,13 +63,13 @@ function followerIn(t: TestContext, cluster: Cluster): { machine: NodeMachine; l
 }
 
 const CLUSTERS = {
-  "one shard": () => new Cluster(1, () => ({ size: 3, witness: undefined, hasPriorities: false })),
-  "several shards": () => new ShardCluster(2),
+  "one shard": () => new Cluster(new Dice(1), () => ({ size: 3, witness: undefined, hasPriorities: false })),
+  "several shards": () => inScenario(SMALL, () => new ShardCluster(new Dice(2))),
 };
 
 for (const [name, make] of Object.entries(CLUSTERS)) {
-  test(`a node with ${name} stays ready through a short lag, but not while it is far behind`, (t) => {
-    const cluster = make();
+  test(`a node with ${name} stays ready through a short lag, but not while it is far behind`, async (t) => {
+    const cluster = await make();
     const { log } = cluster.site;
     return play(t, cluster, async () => {
       await cluster.whole();
@@ -86,8 +90,8 @@ for (const [name, make] of Object.entries(CLUSTERS)) {
     });
   });
 
-  test(`a node with ${name} tells its probe that it waits for an upgrade`, (t) => {
-    const cluster = make();
+  test(`a node with ${name} tells its probe that it waits for an upgrade`, async (t) => {
+    const cluster = await make();
     // Discovery refuses so old a version, even if this program only claims it.
     Object.assign(cluster.site.settings, { discovers: false });
     const { log } = cluster.site;

@@ -35,25 +35,33 @@ const EARLIER = new Map<number, number>([
 ]);
 
 export function drawFirstRelease({ dice }: Site): number {
-  return dice.pick([Release.first, Release.withCarts]);
+  return dice.fork("first release").choose("firstRelease", [Release.first, Release.withCarts]);
 }
 
-export function drawReleases({ dice }: Site, first: number): Releases {
-  const forwards = Object.values<number>(Release).filter((release) => release > first && dice.chance(0.35));
+export function drawReleases(site: Site, first: number): Releases {
+  const dice = site.dice.fork("releases");
+  const forwards = Object.entries<number>(Release).flatMap(([name, release]) =>
+    release > first && dice.decide(`deploys ${name}`, 0.35) ? release : [],
+  );
   if (forwards.at(-1) === Release.badMigration) forwards.push(Release.corrected);
   if (first === Release.first && forwards.length === 0) return { first, during: [], last: Release.withCarts };
   const all = [first, ...forwards].flatMap((release) => {
     const earlier = EARLIER.get(release);
-    return earlier !== undefined && dice.chance(0.6) ? [release, earlier, release] : release;
+    return earlier !== undefined && dice.decide("rollsBack", 0.6) ? [release, earlier, release] : release;
   });
   const [last, before = last] = all.toReversed() as [number, number?];
   const blocks = before === Release.badMigration || (before === Release.first && last === Release.withCarts);
-  return { first, during: all.slice(1, blocks && dice.chance(0.6) ? -1 : undefined), last };
+  return {
+    first,
+    during: all.slice(1, blocks && dice.decide("lastReleaseWaits", 0.6) ? -1 : undefined),
+    last,
+  };
 }
 
 /** A release need not be in force when the next one comes. */
 export async function rollOut(cluster: Cluster, { during }: Releases): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("rollout");
   // A new cluster takes its first leader's program, which would stop the nodes with an older one.
   await cluster.until(
     () => cluster.hasCatalog,
@@ -67,7 +75,8 @@ export async function rollOut(cluster: Cluster, { during }: Releases): Promise<v
 
 /** To all machines but `spared`. */
 async function deploy(cluster: Cluster, release: number, spared?: NodeMachine): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("deploy");
   const others = (): NodeMachine[] =>
     cluster.machines.filter((machine) => machine.release !== release && machine !== spared);
   const isRollback = others().some((machine) => machine.release > release);
@@ -88,7 +97,7 @@ async function deploy(cluster: Cluster, release: number, spared?: NodeMachine): 
 /** No command changes the objects meanwhile, so only the release itself can wake their watches. */
 export async function deployUnderWatches(cluster: Cluster, release: number): Promise<void> {
   const readers = new Readers(cluster);
-  await deploy(cluster, release, cluster.site.dice.pick(cluster.withState));
+  await deploy(cluster, release, cluster.site.dice.fork("trial").pick(cluster.withState));
   await cluster.whole();
   readers.watchAll();
   await cluster.site.log.sleep(ELECTION_MS);
@@ -120,7 +129,8 @@ export async function finishReleases(cluster: Cluster, releases: Releases, clien
 
 /** Carts never come into force, but messages are sent to them before the deploy is rolled back. */
 async function abortDeploy(cluster: Cluster, callers: Callers): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("aborted deploy");
   const spared = dice.pick(cluster.withState);
   await deploy(cluster, Release.withCarts, spared);
   // As the only one that has not restarted, it would be the leader.

@@ -2,6 +2,7 @@
 // message must run, and every node must show the states of the model.
 
 import { ArchiveCheck } from "../archive/archive-check.js";
+import { Dice } from "../dice.js";
 import { checkArchive } from "./archive.js";
 import { Callers } from "./callers.js";
 import { developCarelessly } from "./careless/developer.js";
@@ -25,7 +26,7 @@ export interface Outcome {
 }
 
 export async function runObjects(seed: number): Promise<Outcome> {
-  const cluster = new Cluster(seed);
+  const cluster = new Cluster(new Dice(seed));
   const archive = new ArchiveCheck(seed);
   cluster.archive = archive;
   const { failure, reached } = await runIn(cluster, play);
@@ -59,7 +60,8 @@ export async function runIn<Kind extends Cluster>(
 
 async function play(cluster: Cluster): Promise<void> {
   const { site, model } = cluster;
-  const { dice, log, settings } = site;
+  const { log, settings } = site;
+  const dice = site.dice.fork("plan");
   const { size, discovers, witness, leaderLeaseMs, versions } = settings;
   const releases = drawReleases(site, drawFirstRelease(site));
   log.tell("-", JSON.stringify({ size, discovers, witness, leaderLeaseMs, versions, releases }));
@@ -67,7 +69,7 @@ async function play(cluster: Cluster): Promise<void> {
     model.reached.add("a cluster has discovery, a witness and a leader lease");
   for (let i = 0; i < size; i += 1) cluster.add(releases.first);
   cluster.supervise().catch(log.fail);
-  if (dice.chance(0.8)) await cluster.whole();
+  if (dice.decide("startsWhole", 0.8)) await cluster.whole();
 
   const comparesClocks = size > 1;
   const readers = new Readers(cluster);
@@ -77,18 +79,18 @@ async function play(cluster: Cluster): Promise<void> {
     sendRequests(cluster, readers, callers),
     rollOut(cluster, releases),
     upgradeSynod(cluster),
-    dice.chance(0.4) && replaceNode(cluster),
-    dice.chance(0.4) && cancelSome(cluster),
-    dice.chance(0.3) && injectSlowCommand(cluster, callers),
-    comparesClocks && dice.chance(0.3) && setWrongYear(cluster),
-    ...Array.from({ length: 1 + dice.below(7) }, () => injectFault(cluster)),
+    dice.decide("replacesNode", 0.4) && replaceNode(cluster),
+    dice.decide("cancelsWork", 0.4) && cancelSome(cluster),
+    dice.decide("hasSlowCommand", 0.3) && injectSlowCommand(cluster, callers),
+    comparesClocks && dice.decide("hasWrongYear", 0.3) && setWrongYear(cluster),
+    ...Array.from({ length: dice.choose("faults", [1, 2, 3, 4, 5, 6, 7]) }, () => injectFault(cluster)),
   ]);
   log.tell("-", "the faults end");
   retrySetAside(cluster).catch(log.fail);
   await finishReleases(cluster, releases, { callers, causes });
   await checkAtRest(cluster, readers);
-  if (dice.chance(0.5)) await developCarelessly(cluster);
-  const trial = dice.weighted({
+  if (dice.decide("hasStory", 0.5)) await developCarelessly(cluster);
+  const trial = dice.chooseWeighted("trial", {
     none: size >= 3 ? 2 : 8,
     sick: size >= 3 ? 6 : 0,
     slow: 1,
@@ -114,7 +116,8 @@ export async function checkAtRest(cluster: Cluster, readers: Readers): Promise<v
 
 /** Nobody waits for an answer before the next request, and requests come in bursts, so that they overlap. */
 export async function sendRequests(cluster: Cluster, readers: Readers, callers: Callers): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("requests");
   for (
     const end = log.now + FAULTS_MS;
     log.now < end;

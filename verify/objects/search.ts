@@ -2,6 +2,12 @@
 
 import type { Search } from "../search/search.js";
 import { runObjects } from "./run.js";
+import { SCENARIOS } from "./scenarios.js";
 import { SITUATIONS } from "./situations.js";
 
-export const search: Search = { situations: SITUATIONS, fullCampaign: 100, run: runObjects };
+export const search: Search = {
+  situations: SITUATIONS,
+  scenarios: SCENARIOS,
+  fullCampaign: 100,
+  run: runObjects,
+};

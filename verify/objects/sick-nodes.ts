@@ -8,8 +8,9 @@ import { KEYS } from "./program.js";
 /** In a cluster at rest that can do without a node. It is not whole afterwards. */
 export async function minorityStaysSick(cluster: Cluster, callers: Callers): Promise<void> {
   const { site, model, withState } = cluster;
+  const dice = site.dice.fork("trial");
   const use = async (running: Running): Promise<boolean> => {
-    const key = site.dice.pick(KEYS);
+    const key = dice.pick(KEYS);
     if (!(await callers.call(running, "room", key))) return false;
     try {
       await running.node.objects.room!.get(key).queries.state();

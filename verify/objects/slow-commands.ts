@@ -12,12 +12,13 @@ const ENDLESS_FOR_MS = 3000;
 
 /** One call, alarm or message, at a random time of the faults. */
 export async function injectSlowCommand(cluster: Cluster, callers: Callers): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("slow command");
   await log.sleep(dice.below(0.7 * FAULTS_MS));
   const key = dice.pick(KEYS);
   if (cluster.serving.length === 0) return;
-  const slowness = dice.chance(0.6)
-    ? { ms: dice.pick(SLOW_MS), until: FOR_EVER }
+  const slowness = dice.decide("slowCommandEnds", 0.6)
+    ? { ms: dice.choose("slowMs", SLOW_MS), until: FOR_EVER }
     : { ms: FOR_EVER, until: log.time.wallNow() + ENDLESS_FOR_MS };
   const call = callers.drawSlow(key, slowness, dice.pick(["call", "alarm", "message"] as const));
   // The node may die before it answers.
@@ -26,16 +27,22 @@ export async function injectSlowCommand(cluster: Cluster, callers: Callers): Pro
 
 /** In a cluster at rest. */
 export async function slowCallIsAnswered(cluster: Cluster, callers: Callers): Promise<void> {
-  const { dice } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   // The usual command may have been endless a moment ago, and would then get only the short limit.
-  const call = callers.drawSlow(dice.pick(KEYS), { ms: dice.pick(SLOW_MS), until: FOR_EVER }, "call", "one");
+  const call = callers.drawSlow(
+    dice.pick(KEYS),
+    { ms: dice.choose("slowMs", SLOW_MS), until: FOR_EVER },
+    "call",
+    "one",
+  );
   const isAnswered = await callers.send(dice.pick(cluster.serving), call, { isPatient: true });
   demand(isAnswered, () => `slowTakesEffect: action ${call.action.id} gets no answer`);
 }
 
 /** In a cluster at rest that can do without a node. That one is not restarted. */
 export async function endlessCallCostsOneNode(cluster: Cluster, callers: Callers): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const key = dice.pick(KEYS);
   const call = callers.drawSlow(key, { ms: FOR_EVER, until: FOR_EVER }, "call");
   cluster.restartsFrozen = false;

@@ -53,7 +53,7 @@ export async function serveBesideSickMinority<Kind extends Machine>(
 ): Promise<LastingFault | null> {
   const { site, servers, leader, spare } = subject;
   const { dice, log, settings } = site;
-  const fault = dice.pick(Object.keys(FAULTS) as LastingFault[]);
+  const fault = dice.choose("lastingFault", Object.keys(FAULTS) as LastingFault[]);
   const sick = new Set(
     Array.from({ length: spare }, () => (leader && dice.chance(0.5) ? leader : dice.pick(servers))),
   );

@@ -1,6 +1,7 @@
 // Deploys releases of the accounts, uses them as their customers do, and checks that no money is lost.
 
 import type { ObjectNode, PendingOptions, PendingWork } from "../../../src/objects/index.js";
+import type { Dice } from "../../dice.js";
 import { demand } from "../../server/checks/answers.js";
 import { tolerate } from "../callers.js";
 import type { Cluster } from "../cluster.js";
@@ -12,6 +13,7 @@ type BankNode = ObjectNode<{ account: ReturnType<typeof accountOf> }>;
 
 export class Bank {
   readonly cluster: Cluster;
+  readonly #dice: Dice;
   /** What the customers have paid in. */
   cents = 0;
   /** While it is set, a request may fail only if its own node is being stopped. */
@@ -22,12 +24,14 @@ export class Bank {
 
   constructor(cluster: Cluster) {
     this.cluster = cluster;
+    this.#dice = cluster.site.dice.fork("bank");
   }
 
   /** Node by node, each when the last is ready. Null removes the type. */
   async deploy(release: AccountRelease | null, spared?: NodeMachine): Promise<void> {
     const { cluster } = this;
-    const { dice, log } = cluster.site;
+    const { log } = cluster.site;
+    const dice = this.#dice;
     const outdated = (): NodeMachine[] =>
       cluster.machines.filter((one) => one.account !== release && one !== spared);
     log.tell("-", `the accounts get the release ${JSON.stringify(release)}`);
@@ -89,7 +93,7 @@ export class Bank {
 
   /** One random request. */
   use(): Promise<unknown> {
-    const { dice } = this.cluster.site;
+    const dice = this.#dice;
     const key = dice.pick(ACCOUNTS);
     const cents = 1 + dice.below(100);
     const kind = dice.weighted({ deposit: 2, pay: 3, topUp: 1, remind: 1, query: 2 });
@@ -99,7 +103,8 @@ export class Bank {
   }
 
   async underLoad(work: () => Promise<unknown>): Promise<void> {
-    const { dice, log } = this.cluster.site;
+    const { log } = this.cluster.site;
+    const dice = this.#dice;
     let isOver = false;
     const customer = async (): Promise<void> => {
       for (; !isOver; await log.sleep(dice.below(300))) await this.use();

@@ -18,14 +18,15 @@ const MOST_CRASHES_BY_EFFECT = 5;
 const FIRST_PAUSE_MS = 60_000;
 
 function withFaults({ cluster }: Bank, work: Promise<unknown>): Promise<unknown> {
-  const length = cluster.site.dice.below(3);
+  const length = cluster.site.dice.fork("story").below(3);
   return Promise.all([work, ...Array.from({ length }, () => injectFault(cluster, STORY_MS))]);
 }
 
 /** The last node with the old release dies before its turn, and comes back with that release. */
 async function renameField(bank: Bank): Promise<void> {
   const { cluster } = bank;
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("story");
   const release = { migrations: [2] };
   const last = dice.pick(cluster.withState);
   const rollOut = async (): Promise<void> => {
@@ -42,7 +43,7 @@ async function renameField(bank: Bank): Promise<void> {
     await log.sleep(1000);
     await bank.deploy(release);
   };
-  bank.mustServe = cluster.hasSpareCopy && dice.chance(0.6);
+  bank.mustServe = cluster.hasSpareCopy && dice.decide("renameMustServe", 0.6);
   await bank.underLoad(() => (bank.mustServe ? rollOut() : withFaults(bank, rollOut())));
   bank.mustServe = false;
   cluster.model.reached.add("a field is renamed under load");
@@ -51,7 +52,8 @@ async function renameField(bank: Bank): Promise<void> {
 /** Migration 2 comes from another branch, after 3 is in force. The developer then gives it the number 4. */
 async function mergeLate(bank: Bank): Promise<void> {
   const { cluster } = bank;
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("story");
   await bank.deploy({ migrations: [3] });
   await log.sleep(AWAY_MS);
   await bank.call(dice.pick(ACCOUNTS), "deposit", 1);
@@ -88,7 +90,7 @@ async function rollBackTypo(bank: Bank): Promise<void> {
 async function rollBackCrash(bank: Bank): Promise<void> {
   const { cluster } = bank;
   await bank.deploy({ migrations: [], bug: "crash" });
-  const command = cluster.site.dice.pick(["remind", "topUp", "pay"] as const);
+  const command = cluster.site.dice.fork("story").choose("killer", ["remind", "topUp", "pay"] as const);
   const mostCrashes = command === "topUp" ? MOST_CRASHES_BY_EFFECT : MOST_CRASHES;
   if (command !== "pay") await bank.call("ann", command, 100);
   else await bank.call("ann", "pay", { to: "bob", cents: 7, wantsRefund: true });
@@ -164,9 +166,10 @@ const STORIES = {
 
 /** In a cluster at rest. It is at rest again afterwards. */
 export async function developCarelessly(cluster: Cluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("story");
   const bank = new Bank(cluster);
-  const name = dice.weighted({
+  const name = dice.chooseWeighted("story", {
     renameField: 3,
     mergeLate: 2,
     rollBackTypo: 2,

@@ -26,21 +26,21 @@ export type Attempt =
 
 /** Resolves with null if faults have prevented it. */
 export async function backUp(cluster: ShardCluster, { callers, causes }: Clients): Promise<Saved | null> {
-  const { dice, log } = cluster.site;
-  const isMoving = (): boolean => Boolean(cluster.placement?.moves.length);
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("backup");
   causes.isRelaying = true;
   await log.sleep(dice.below(0.7 * FAULTS_MS));
-  for (const end = log.now + 0.2 * FAULTS_MS; log.now < end && !isMoving(); ) await log.sleep(50);
+  await cluster.waitForMove(0.2 * FAULTS_MS);
   await cluster.withAnyNode((any) => callers.startChains(any));
   await log.sleep(5 * dice.next());
   if (cluster.serving.length === 0) return null;
   const running = dice.pick(cluster.serving);
-  const wasMoving = isMoving();
+  const wasMoving = cluster.isMoving;
   const wasDown = cluster.serving.length < cluster.machines.length;
   const check = new BackupCheck(cluster.model, log.now);
   let isOver = false;
   causes.chain(() => isOver).catch(log.fail);
-  if (!cluster.isCalm && dice.chance(0.6)) stall(cluster, running).catch(log.fail);
+  if (!cluster.isCalm && dice.decide("backupStalls", 0.6)) stall(cluster, running).catch(log.fail);
   const attempt = await save(cluster, running);
   isOver = true;
   causes.isRelaying = false;
@@ -63,7 +63,8 @@ export async function backUp(cluster: ShardCluster, { callers, causes }: Clients
 
 /** A node stands still early in the backup, for longer than the shards hold their calls back. */
 async function stall(cluster: ShardCluster, taker: Running): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("stall");
   const { life } = (dice.chance(0.5) ? taker : dice.pick(cluster.serving)).process;
   await log.sleep(dice.next() * dice.pick([2, 10]));
   life.isPaused = true;
@@ -124,8 +125,9 @@ export function restore(
   check: BackupCheck,
   caveats: NodeSnapshot["caveats"],
 ): Promise<Saved> {
-  const { dice, log } = cluster.site;
-  const shards = dice.pick([1, 2, 3, 5]);
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("restore");
+  const shards = dice.choose("restoredShards", [1, 2, 3, 5]);
   log.tell("-", `the backup is restored with ${shards} shards; its caveats: ${JSON.stringify(caveats)}`);
   if (shards !== cluster.shards) cluster.reach("a backup is restored with another number of shards");
   const work = async (): Promise<Saved> => {

@@ -16,9 +16,10 @@ const NOTICED_MS = 4000;
 /** The cluster must be whole, and is of no use afterwards. */
 export async function loseMajority(cluster: ShardCluster, { callers, causes }: Clients): Promise<Saved> {
   const { site, copies, model } = cluster;
-  const { dice, log } = site;
+  const { log } = site;
+  const dice = site.dice.fork("disaster");
   const holders = cluster.holdersOf(shardOf(idOf("room", dice.pick(KEYS)), cluster.shards));
-  const losesAll = cluster.machines.length > copies && (copies === 1 || dice.chance(0.25));
+  const losesAll = cluster.machines.length > copies && (copies === 1 || dice.decide("losesAllCopies", 0.25));
   const doomed = losesAll ? holders : holders.slice(0, Math.ceil(copies / 2));
   log.tell("-", `trial: ${doomed.map(({ name }) => name)} are destroyed`);
   causes.isRelaying = true;
@@ -39,7 +40,7 @@ export async function loseMajority(cluster: ShardCluster, { callers, causes }: C
   const taker = dice.pick(survivors);
   await log.sleep(NOTICED_MS);
   await checkRefusal(cluster, taker);
-  if (dice.chance(0.5)) {
+  if (dice.decide("survivorsRestart", 0.5)) {
     for (const machine of survivors) machine.stop(false);
     for (const machine of survivors) machine.start();
     cluster.reach("the survivors of a lost majority are restarted before they are saved");

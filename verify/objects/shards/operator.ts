@@ -7,7 +7,7 @@ import type { ShardCluster } from "./shard-cluster.js";
 import type { ShardMachine } from "./shard-machine.js";
 
 /** With this, a new copy takes several seconds, as one with much data does. */
-const SLOW_COPIES = 250;
+export const SLOW_COPIES = 250;
 
 /** Gives `machine` a wrong value of the option `shards` until `meanwhile` has ended. 1 leaves the option out. */
 async function withWrongShards(
@@ -24,19 +24,21 @@ async function withWrongShards(
 }
 
 function drawWrongShards({ site, shards }: ShardCluster): number {
-  return site.dice.pick([1, shards + 1]);
+  return site.dice.fork("wrong shards").decide("omitsShards", 0.5) ? 1 : shards + 1;
 }
 
 /** Call this before the first start. The simulated network does not keep listed nodes of different clusters apart. */
 export async function foundWithWrongOptions(cluster: ShardCluster): Promise<void> {
-  const { dice, log, settings } = cluster.site;
+  const { log, settings } = cluster.site;
+  const dice = cluster.site.dice.fork("wrong founder");
   const shards = settings.discovers ? drawWrongShards(cluster) : cluster.shards + 1;
   await withWrongShards(dice.pick(cluster.machines), shards, () => log.sleep(dice.below(4000)));
   cluster.reach("a first node has wrong options");
 }
 
 export async function joinWithWrongOptions(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("wrong newcomer");
   await withWrongShards(machine, drawWrongShards(cluster), async () => {
     await admit(cluster, machine);
     await log.sleep(500 + dice.below(2000));
@@ -50,7 +52,8 @@ export async function joinWithWrongOptions(cluster: ShardCluster, machine: Shard
 
 /** One fault that passes, at a random time. */
 export async function restartWithWrongOptions(cluster: ShardCluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("wrong restart");
   await log.sleep(dice.below(FAULTS_MS));
   const machine = dice.pick(cluster.machines);
   if (machine.copies.size === 0 || machine.wrongShards !== undefined) return;
@@ -63,7 +66,8 @@ export async function restartWithWrongOptions(cluster: ShardCluster): Promise<vo
  * replace them. Those that the cluster accepts keep their new disks, and the others get their volumes back.
  */
 export async function forgetVolumes(cluster: ShardCluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("forgotten volumes");
   const holders = cluster.holdersOf(dice.below(cluster.shards));
   const victims = (dice.chance(0.5) ? holders : holders.toReversed()).slice(0, Math.ceil(cluster.copies / 2));
   const end = log.now + 3000 + dice.below(3000);
@@ -74,8 +78,10 @@ export async function forgetVolumes(cluster: ShardCluster): Promise<void> {
 }
 
 async function forgetVolume(cluster: ShardCluster, machine: ShardMachine, end: number): Promise<void> {
-  const { dice, log, settings } = cluster.site;
-  await log.sleep(dice.pick([0, dice.below(1500)]));
+  const { log, settings } = cluster.site;
+  const dice = cluster.site.dice.fork("forgotten volume");
+  const laterMs = dice.below(1500);
+  await log.sleep(dice.decide("forgetsAtOnce", 0.5) ? 0 : laterMs);
   const { id, name, address } = machine;
   const mount = machine.unmount();
   upgradeFirst(cluster, machine);
@@ -113,7 +119,8 @@ type Node = ShardCluster["serving"][number]["node"];
 
 /** Asks any node, so that most requests are forwarded to the leader. */
 function attempt(cluster: ShardCluster, change: (node: Node) => Promise<unknown>): void {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("operator");
   if (cluster.serving.length === 0) return;
   change(dice.pick(cluster.serving).node).catch((error: unknown) => {
     if (!isBusy(error) && !(error instanceof MemberError)) log.fail(error);
@@ -126,7 +133,8 @@ function attempt(cluster: ShardCluster, change: (node: Node) => Promise<unknown>
  * while that receives its copies, as after a failed probe.
  */
 export async function replaceInTurn(cluster: ShardCluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("replacement");
   const [first, second] = cluster.holdersOf(dice.below(cluster.shards));
   if (first === undefined || second === undefined) return;
   await cluster.whileHealing(async () => {
@@ -164,7 +172,7 @@ export async function replaceInTurn(cluster: ShardCluster): Promise<void> {
 
 /** The new ones take longer than `ready()` waits for a shard that is down. `ShardMachine` checks that it waits on. */
 export async function copiesAreDeleted(cluster: ShardCluster): Promise<void> {
-  const machine = cluster.site.dice.pick(cluster.holdersOf(0));
+  const machine = cluster.site.dice.fork("trial").pick(cluster.holdersOf(0));
   await cluster.whileHealing(async () => {
     machine.stop(false);
     machine.lostVoters = [...machine.copies.keys()];

@@ -3,20 +3,25 @@
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
 import { test } from "node:test";
+import { Dice } from "../../dice.js";
+import { inScenario } from "../../scenario.js";
 import { traceOf } from "../../search/current-run.js";
 import { SimDisk } from "../../sim/world/disk.js";
 import { Database } from "../database.js";
 import { Release } from "../program.js";
 import { runIn } from "../run.js";
 import { runShards } from "./run.js";
+import { SMALL } from "./scenarios.js";
 import { ShardCluster } from "./shard-cluster.js";
 
 test("a seed gives the same run every time", async () => {
-  assert.deepEqual(await traceOf(() => runShards(10)), await traceOf(() => runShards(10)));
+  const withBackup = { ...SMALL, backsUp: true, startsFromBackup: false, hasStory: false };
+  const run = (): Promise<string[]> => traceOf(() => inScenario(withBackup, () => runShards(10)));
+  assert.deepEqual(await run(), await run());
 });
 
 test("a copy that has started twice with an empty folder is replaced", async (t) => {
-  const cluster = new ShardCluster(2);
+  const cluster = await inScenario(SMALL, () => new ShardCluster(new Dice(2)));
   t.after(() => rm(cluster.workDir, { recursive: true }));
   const { site, time } = cluster;
   const scenario = async (): Promise<void> => {
@@ -29,7 +34,7 @@ test("a copy that has started twice with an empty folder is replaced", async (t)
     cluster.isHealing = true;
     machine!.stop(true);
     const disk = new SimDisk(site.dice, () => {}, site.log.queue);
-    machine!.copies.set(path, { ...copy, disk, database: new Database(site, time) });
+    machine!.copies.set(path, { ...copy, disk, database: new Database(site, time, site.dice) });
     await cluster.until(
       () => !machine!.copies.has(path),
       () => "the second folder stays",

@@ -3,10 +3,11 @@
 import type { Search } from "../../search/search.js";
 import { SHARD_SITUATIONS } from "../situations.js";
 import { runShards } from "./run.js";
+import { SHARD_SCENARIOS } from "./scenarios.js";
 
 export const search: Search = {
   situations: SHARD_SITUATIONS,
-  // The rarest situation comes up in about one seed in a hundred.
-  fullCampaign: 1000,
+  scenarios: SHARD_SCENARIOS,
+  fullCampaign: 60,
   run: runShards,
 };

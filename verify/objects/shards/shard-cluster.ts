@@ -10,6 +10,7 @@ import type { Dice } from "../../dice.js";
 import { demand } from "../../server/checks/answers.js";
 import type { Settings } from "../../server/world/settings.js";
 import { Cluster } from "../cluster.js";
+import { FAULTS_MS } from "../faults.js";
 import type { NodeMachine, Running } from "../node-machine.js";
 import type { Address } from "../program.js";
 import type { Situation } from "../situations.js";
@@ -19,7 +20,7 @@ import type { SplitBackup } from "./split-backup.js";
 export const MOST_NODES = 9;
 
 function drawSettings(dice: Dice): Partial<Settings> {
-  return { size: dice.pick([3, 3, 3, 3, 4, 4, 5, 7]), witness: undefined, hasPriorities: false };
+  return { size: dice.choose("nodes", [3, 3, 3, 3, 4, 4, 5, 7]), witness: undefined, hasPriorities: false };
 }
 
 /** The option `restore` rules out discovery, and makes data directories of the newest protocol version. */
@@ -46,16 +47,17 @@ export class ShardCluster extends Cluster {
   /** What its first nodes start from. */
   readonly backup: SplitBackup | null;
 
-  constructor(seed: number, backup: SplitBackup | null = null) {
-    super(seed, (dice) => ({ ...drawSettings(dice), ...(backup && RESTORED) }));
+  constructor(root: Dice, backup: SplitBackup | null = null) {
+    super(root, (dice) => ({ ...drawSettings(dice), ...(backup && RESTORED) }));
     this.backup = backup;
-    const { dice, settings } = this.site;
-    this.shards = backup?.parts.length ?? dice.pick([2, 2, 3, 3, 4, 6]);
-    this.copies = Math.min(settings.size, dice.pick([1, 2, 3, 3, 3, 3, 3, 3, 3, 5]));
-    this.zones = dice.pick([0, 0, 2, 3]);
-    this.replaceAfterMs = dice.pick([2000, 4000]);
-    this.isCalm = dice.chance(0.1);
-    this.windowBytes = dice.chance(0.25) ? dice.pick([1500, 4000]) : undefined;
+    const { settings } = this.site;
+    const dice = this.site.dice.fork("layout");
+    this.shards = backup?.parts.length ?? dice.choose("shards", [2, 2, 3, 3, 4, 6]);
+    this.copies = Math.min(settings.size, dice.choose("copies", [1, 2, 3, 3, 3, 3, 3, 3, 3, 5]));
+    this.zones = dice.choose("zones", [0, 0, 2, 3]);
+    this.replaceAfterMs = dice.choose("replaceAfterMs", [2000, 4000]);
+    this.isCalm = dice.decide("isCalm", 0.1);
+    this.windowBytes = dice.decide("hasTinyWindow", 0.25) ? dice.pick([1500, 4000]) : undefined;
     this.setWires({ jitter: 0 });
   }
 
@@ -124,6 +126,22 @@ export class ShardCluster extends Cluster {
       if (role === "leader") return placement;
     }
     return undefined;
+  }
+
+  get isMoving(): boolean {
+    return Boolean(this.placement?.moves.length);
+  }
+
+  /** Moves are short, so a random moment of the faults seldom falls into one unless it is aimed. */
+  async waitForRandomMoment(dice: Dice): Promise<void> {
+    const isAimed = dice.decide("aimsAtMove", 0.1);
+    await this.site.log.sleep(dice.below(isAimed ? FAULTS_MS / 6 : FAULTS_MS));
+    if (isAimed) await this.waitForMove(FAULTS_MS / 2);
+  }
+
+  async waitForMove(maxMs: number): Promise<void> {
+    const { log } = this.site;
+    for (const end = log.now + maxMs; log.now < end && !this.isMoving; ) await log.sleep(50);
   }
 
   holdersOf(shard: number): ShardMachine[] {

@@ -11,17 +11,24 @@ import type { ShardMachine } from "./shard-machine.js";
 
 /** One fault that passes, at a random time. */
 export async function injectShardFault(cluster: ShardCluster): Promise<void> {
-  const { dice, log, network } = cluster.site;
-  await log.sleep(dice.below(FAULTS_MS));
+  const { log, network } = cluster.site;
+  const dice = cluster.site.dice.fork("shard fault");
+  await cluster.waitForRandomMoment(dice);
   const machine = dice.pick(cluster.machines);
   const ms = dice.below(3000);
   const copy = machine.copyOf(dice.below(cluster.shards));
-  const kind = dice.weighted({ placement: 2, noise: 2, blink: 2, disk: 2, absence: 1, full: 2 });
+  const kind = dice.chooseWeighted("shardFault", {
+    placement: 2,
+    noise: 2,
+    blink: 2,
+    disk: 2,
+    absence: 1,
+    full: 2,
+  });
   if (!injects(kind)) return;
   machine.tell(`* fault: ${kind} for ${ms} ms`);
   if (kind === "placement") {
-    if (cluster.placement?.moves.length)
-      cluster.reach("the placement group loses its majority during a move");
+    if (cluster.isMoving) cluster.reach("the placement group loses its majority during a move");
     cluster.placementOutages += 1;
     await log.sleep(ms);
     cluster.placementOutages -= 1;
@@ -47,10 +54,10 @@ export async function injectShardFault(cluster: ShardCluster): Promise<void> {
 
 /** The last node with the old Synod may have to take over copies before its turn. */
 export function upgradeWithMoves(cluster: ShardCluster): Promise<void> {
-  const { dice } = cluster.site;
+  const dice = cluster.site.dice.fork("drain in upgrade");
   return upgradeSynod(cluster, async (last) => {
     const others = startedMembers(cluster).filter((one) => one !== last);
-    if (cluster.hasCatalog && others.length >= cluster.copies && dice.chance(0.7))
+    if (cluster.hasCatalog && others.length >= cluster.copies && dice.decide("drainsInUpgrade", 0.7))
       await drain(cluster, dice.pick(others));
   });
 }
@@ -74,14 +81,15 @@ function startedMembers({ serving, machines }: ShardCluster): ShardMachine[] {
 
 /** Nodes join, are drained and lose data, mostly before the last change is done. */
 export async function changeNodes(cluster: ShardCluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("changes");
   const changes: Promise<void>[] = [];
   await log.sleep(dice.below(FAULTS_MS / 3));
   await cluster.until(
     () => cluster.hasCatalog,
     () => "progress: the shards are not formed",
   );
-  for (let left = 1 + dice.below(4); left > 0; left -= 1) {
+  for (let left = dice.choose("changes", [1, 2, 3, 4]); left > 0; left -= 1) {
     const [move] = cluster.placement?.moves ?? [];
     const members = startedMembers(cluster);
     const moving = members.filter(({ id }) => move?.from.includes(id) || move?.to.includes(id));
@@ -89,7 +97,7 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
       members.length === 0 ? undefined : dice.pick(moving.length > 0 && dice.chance(0.7) ? moving : members);
     const mayErr = !cluster.isCalm && !cluster.isHealing;
     const mayLose = mayErr && cluster.copies >= 3;
-    const kind = dice.weighted({
+    const kind = dice.chooseWeighted("change", {
       join: 3,
       drain: 2,
       lose: mayLose ? 3 : 0,
@@ -106,7 +114,7 @@ export async function changeNodes(cluster: ShardCluster): Promise<void> {
         kind === "drain" ? drain(cluster, machine) : cluster.whileHealing(() => loseData(cluster, machine)),
       );
     }
-    await log.sleep(dice.below(dice.pick([1000, 3000])));
+    await log.sleep(dice.below(dice.choose("maxChangeGapMs", [1000, 3000])));
   }
   await Promise.all(changes);
 }
@@ -115,7 +123,9 @@ async function join(cluster: ShardCluster): Promise<void> {
   if (cluster.machines.length >= MOST_NODES) return;
   if (cluster.machines.length >= 5) cluster.reach("a node joins as a learner of the placement group");
   const machine = cluster.add(0) as ShardMachine;
-  await (cluster.site.dice.chance(0.25) ? joinWithWrongOptions(cluster, machine) : admit(cluster, machine));
+  await (cluster.site.dice.fork("newcomer").decide("hasWrongNewcomer", 0.25)
+    ? joinWithWrongOptions(cluster, machine)
+    : admit(cluster, machine));
 }
 
 /** Like an autoscaler, it keeps enough machines for all copies, for ever. */
@@ -182,9 +192,9 @@ export async function drain(cluster: ShardCluster, machine: ShardMachine): Promi
 }
 
 async function loseData(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
-  const { dice } = cluster.site;
+  const dice = cluster.site.dice.fork("loss");
   const { id, copies } = machine;
-  const kind = dice.weighted({ death: 3, disk: 1, folder: copies.size > 0 ? 2 : 0 });
+  const kind = dice.chooseWeighted("loss", { death: 3, disk: 1, folder: copies.size > 0 ? 2 : 0 });
   machine.stop(true);
   machine.tell(`* suffers a loss: ${kind}`);
   if (kind === "death") {

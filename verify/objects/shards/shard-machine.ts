@@ -67,9 +67,9 @@ export class ShardMachine extends NodeMachine {
 
   constructor(cluster: ShardSurroundings, name: string, release: number) {
     super(cluster, name, release);
-    const { site, zones } = cluster;
+    const zones = Array.from({ length: cluster.zones }, (_, i) => `zone ${i}`);
     this.#cluster = cluster;
-    this.zone = zones === 0 ? undefined : `zone ${site.dice.below(zones)}`;
+    this.zone = zones.length === 0 ? undefined : this.dice.choose("zone", zones);
   }
 
   copyOf(shard: number): CopyFolder | undefined {
@@ -79,7 +79,10 @@ export class ShardMachine extends NodeMachine {
   /** The placement group and the copies can then use only the space that they free themselves. */
   override setFull(isFull: boolean): void {
     this.#isFull = isFull;
-    this.#failingStatement = isFull ? this.#cluster.site.dice.pick(["COMMIT", "wal_checkpoint", null]) : null;
+    const statement = isFull
+      ? this.dice.choose("failingStatement", ["COMMIT", "wal_checkpoint", "none"])
+      : "none";
+    this.#failingStatement = statement === "none" ? null : statement;
     for (const { memory } of [this.disk, ...Array.from(this.copies.values(), ({ disk }) => disk)])
       memory.quota = isFull ? memory.used : Number.POSITIVE_INFINITY;
   }
@@ -138,7 +141,7 @@ export class ShardMachine extends NodeMachine {
   }
 
   protected override equipment(process: Process): Equipment {
-    const { copies, replaceAfterMs, windowBytes, workDir, site } = this.#cluster;
+    const { copies, replaceAfterMs, windowBytes, workDir } = this.#cluster;
     const shards = this.wrongShards ?? this.#cluster.shards;
     if (shards === 1) {
       const plain = super.equipment(process);
@@ -146,12 +149,12 @@ export class ShardMachine extends NodeMachine {
       return { ...plain, platform: { ...plain.platform, network } };
     }
     const driver = failingDriver((sql, path) => this.#checkSpace(sql, path));
-    const hosts = Math.min(shards, site.dice.pick([1, 1, 2, 3]));
+    const hosts = Math.min(shards, this.dice.pick([1, 1, 2, 3]));
     if (hosts > 1) this.#cluster.reach("a node has several hosts");
     const { platform } = process.host();
     return {
       options: { shards, copies, replaceAfterMs, zone: this.zone, priority: undefined, driver },
-      simulated: { hosts, windowBytes, workDir, isSaturated: site.dice.chance(0.3) },
+      simulated: { hosts, windowBytes, workDir, isSaturated: this.dice.chance(0.3) },
       folders: this.#folders(process),
       platform: {
         ...platform,
@@ -213,13 +216,19 @@ export class ShardMachine extends NodeMachine {
           cluster.reach("a copy moves to the last node with the old Synod");
         if (this.lostVoters.includes(dataDir))
           site.log.violate(`keepsRightDisk: the lost ${dataDir} starts again with an empty folder`);
-        const disk = new SimDisk(site.dice, () => {}, site.log.queue);
+        const dice = this.dice.fork(`copy of shard ${shard}`);
+        const disk = new SimDisk(dice.fork("disk"), () => {}, site.log.queue);
         disk.manners.slowness = this.slownessOfNewCopies ?? disk.manners.slowness;
         if (this.#isFull) {
           disk.memory.quota = 0;
           cluster.reach("a copy arrives on a full disk");
         }
-        this.copies.set(dataDir, { shard, disk, database: new Database(site, time), mayFail: false });
+        this.copies.set(dataDir, {
+          shard,
+          disk,
+          database: new Database(site, time, dice.fork("database")),
+          mayFail: false,
+        });
       }
       const { database, disk: drive } = this.copies.get(dataDir)!;
       const disk = drive.view(life);

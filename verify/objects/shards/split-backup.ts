@@ -93,5 +93,6 @@ export async function restoreInto(
 ): Promise<boolean> {
   const now = site.log.time.wallNow();
   const openMachine = open as () => Promise<SomeMachine>;
-  return (await restore(disk, source, { id, cluster, now, randomHex: site.dice.hex, openMachine })) !== null;
+  const randomHex = site.dice.fork("restored ids").hex;
+  return (await restore(disk, source, { id, cluster, now, randomHex, openMachine })) !== null;
 }

@@ -6,9 +6,10 @@ import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
 import { formOf } from "../../../src/objects/offline/copies.js";
 import { ShardsMissing, type StoppedBackup, saveStopped } from "../../../src/objects/offline/save-stopped.js";
 import { driver } from "../../../src/sqlite/machines-for-tests.js";
+import type { Dice } from "../../dice.js";
 import { demand } from "../../server/checks/answers.js";
 import type { SimDisk } from "../../sim/world/disk.js";
-import { FAULTS_MS } from "../faults.js";
+import type { Callers } from "../callers.js";
 import { stateAfter } from "../model.js";
 import { isSameState } from "../object-history.js";
 import { type Invocation, initialIn, KEYS, offlineProgram, Release, type State } from "../program.js";
@@ -27,14 +28,30 @@ export interface Wreck {
 
 /** Resolves with null if the shards are not formed by then. */
 export async function takeWreck(cluster: ShardCluster): Promise<Wreck | null> {
-  const { dice, log } = cluster.site;
-  await log.sleep(dice.below(FAULTS_MS));
+  const dice = cluster.site.dice.fork("wreck");
+  await cluster.waitForRandomMoment(dice);
+  return wreckOf(cluster, dice);
+}
+
+/** In a cluster at rest that can do without a node. That node's logs lack the last calls. */
+export async function saveWithNodeBehind(cluster: ShardCluster, callers: Callers): Promise<void> {
+  const dice = cluster.site.dice.fork("wreck");
+  const behind = dice.pick(cluster.machines);
+  behind.downUntil = Number.POSITIVE_INFINITY;
+  behind.stop(true);
+  await Promise.all(KEYS.map((key) => callers.call(dice.pick(cluster.serving), "room", key)));
+  const wreck = wreckOf(cluster, dice);
+  if (wreck !== null) await checkWreck(cluster, wreck);
+}
+
+function wreckOf(cluster: ShardCluster, dice: Dice): Wreck | null {
+  const { log } = cluster.site;
   const members = cluster.machines.filter(({ disk }) => disk.memory.has("genesis"));
-  const share = dice.pick([0.5, 0.7, 1]);
+  const share = dice.choose("shareFound", [0.5, 0.7, 1]);
   const found = members.filter(() => dice.chance(share));
   if (!cluster.hasCatalog || found.every(({ copies }) => copies.size === 0)) return null;
   log.tell("-", `a power failure would leave the directories of ${found.map(({ name }) => name)}`);
-  if (cluster.placement?.moves.length) cluster.reach("stopped nodes are saved in the middle of a move");
+  if (cluster.isMoving) cluster.reach("stopped nodes are saved in the middle of a move");
   const dataDirs = found.map((machine) => writeDirectory(cluster, machine));
   const copies = found.flatMap((machine) => Array.from(machine.copies.values(), ({ shard }) => shard));
   return { at: log.now, dataDirs, copies, hasAllNodes: found.length === cluster.machines.length };
@@ -47,7 +64,7 @@ function writeDirectory({ workDir, site }: ShardCluster, machine: ShardMachine):
     writeFileSync(join(root, path), bytes);
   };
   const writeDisk = (folder: string, { memory }: SimDisk): void => {
-    const { disk } = memory.crashImage(site.dice);
+    const { disk } = memory.crashImage(site.dice.fork(`wreck of ${folder}`));
     for (const name of disk.names()) write(join(folder, name), disk.bytesOf(name));
   };
   writeDisk(machine.name, machine.disk);

@@ -36,7 +36,8 @@ async function allServe(
   when: string,
   { down, unused }: Exceptions = {},
 ): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const begun = log.now;
   const use = async (key: string): Promise<void> => {
     const running = dice.pick(cluster.serving.filter(({ machine }) => machine !== unused));
@@ -60,7 +61,8 @@ async function allServe(
 }
 
 async function nothingMoves(cluster: ShardCluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const before = cluster.createdCopies;
   const machine = dice.pick(cluster.machines);
   if (cluster.replaceAfterMs > 3000) {
@@ -76,7 +78,8 @@ async function nothingMoves(cluster: ShardCluster): Promise<void> {
 }
 
 async function placementGroupIsDown(cluster: ShardCluster, callers: Callers): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   cluster.placementOutages += 1;
   await log.sleep(1000);
   const machine = dice.pick(cluster.machines);
@@ -89,7 +92,7 @@ async function placementGroupIsDown(cluster: ShardCluster, callers: Callers): Pr
 
 /** The others must be ready even if no node is left that could take over the missing copies. */
 async function allButOneRestart(cluster: ShardCluster, callers: Callers): Promise<void> {
-  const { dice } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const away = dice.pick(cluster.machines);
   away.downUntil = Number.POSITIVE_INFINITY;
   for (const machine of cluster.machines) machine.stop(dice.chance(0.5));
@@ -128,7 +131,8 @@ async function ledShard(cluster: ShardCluster): Promise<{ shard: number; leader:
 
 /** The leader notices when its log needs the next segment, and steps down with calls in flight. */
 async function leaderIsFull(cluster: ShardCluster, callers: Callers): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const { shard, leader } = await ledShard(cluster);
   const hasSuccessor = (): boolean => ![0, leader.id].includes(cluster.placement?.shards[shard]?.leader ?? 0);
   await cluster.withFullDisks([leader], async () => {
@@ -144,7 +148,8 @@ async function leaderIsFull(cluster: ShardCluster, callers: Callers): Promise<vo
 
 /** A follower notices at its start. If it wins the next election, calls reach it before it can hand over. */
 async function followerIsFull(cluster: ShardCluster, callers: Callers): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const { shard, leader } = await ledShard(cluster);
   const follower = dice.pick(cluster.holdersOf(shard).filter((one) => one !== leader));
   await cluster.withFullDisks([follower], async () => {
@@ -158,7 +163,8 @@ async function followerIsFull(cluster: ShardCluster, callers: Callers): Promise<
 }
 
 async function drainWithNodeDown(cluster: ShardCluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const followers = cluster.machines.filter(({ running }) => running!.node.status().role !== "leader");
   const absent = dice.pick(followers);
   absent.stop(false);
@@ -177,7 +183,8 @@ async function drainWithNodeDown(cluster: ShardCluster): Promise<void> {
 
 /** The only spare node is drained at about the time when it gets its first vote. Slow disks widen that moment. */
 async function moveIsGivenUp(cluster: ShardCluster): Promise<void> {
-  const { dice, log } = cluster.site;
+  const { log } = cluster.site;
+  const dice = cluster.site.dice.fork("trial");
   const target = cluster.add(0) as ShardMachine;
   let isClose = false;
   cluster.onReport = ({ copies }) => {
@@ -193,8 +200,7 @@ async function moveIsGivenUp(cluster: ShardCluster): Promise<void> {
   // With zones, it may get no copy.
   for (const end = log.now + 3000; !isClose; await log.sleep(10)) if (log.now > end) return;
   await log.sleep(dice.below(50));
-  if (cluster.placement?.moves.length)
-    cluster.reach("a move is given up, and no other node can take the copy");
+  if (cluster.isMoving) cluster.reach("a move is given up, and no other node can take the copy");
   await drain(cluster, target);
 }
 
@@ -269,7 +275,7 @@ export async function tryAtRest(cluster: ShardCluster, callers: Callers): Promis
   const mayLose = !cluster.isCalm && cluster.copies === 3;
   // A spare node rebuilds the lost copies before a replacement has started, which leaves little to test.
   const hasSpareNode = cluster.machines.length > cluster.copies;
-  const name = cluster.site.dice.weighted({
+  const name = cluster.site.dice.fork("trial").chooseWeighted("trial", {
     nothingMoves: 3,
     placementGroupIsDown: 2,
     leaderIsFrozen: cluster.copies >= 3 ? 3 : 0,

@@ -25,7 +25,7 @@ const ENDS: Record<string, (scene: ReturnType<typeof opened>) => void> = {
 };
 
 for (const [name, end] of Object.entries(ENDS)) {
-  test(`after ${name}, the outcome is unknown exactly if an attempt of a write may have had an effect`, async () => {
+  test(`shards doubt forgotten: after ${name}, the outcome is unknown exactly if an attempt of a write may have had an effect`, async () => {
     for (const [kind, attempts, code] of [
       ["write", [], "UNAVAILABLE"],
       ["write", ["refused", "refused"], "UNAVAILABLE"],

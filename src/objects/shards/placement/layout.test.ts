@@ -39,8 +39,14 @@ test("a new node gets its share, with no more moves than that", () => {
   }
 });
 
-test("zones come before even loads", () => {
+test("shards zones ignored: zones come before even loads", () => {
   const zones: Record<number, string> = { 1: "a", 2: "a", 3: "a", 4: "b", 5: "b", 6: "c" };
   for (const nodes of firstPlacement(64, { copies: 3, zones }, upTo(6)))
     assert.deepEqual(nodes.map((node) => zones[node]).sort(), ["a", "b", "c"]);
+});
+
+test("shards leaders piled: a node that leads all shards hands the others their shares", () => {
+  const nodes = upTo(3);
+  const leaders = spreadLeaders([nodes, nodes, nodes], [1, 1, 1]);
+  assert.deepEqual(leaders.toSorted(), nodes);
 });

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import type { ShardView, View } from "../mesh/view.js";
 import { nextStep, nextVoter, type Situation, waitsForAbsent } from "./next-step.js";
 
-test("a move from node 3 to node 4 waits if its target is down, or most of its voters", () => {
+test("shards drain hasty: a move from node 3 to node 4 waits if its target is down, or most of its voters", () => {
   const members = [1, 2, 3, 4].map((id) => ({ id, node: id, isVoter: id !== 4 }));
   const waitsWith = (...up: number[]) => {
     const copies = up.map((id) => ({ id, node: id, phase: "running", leader: 0, nextId: 5, members }));
@@ -67,7 +67,7 @@ function stepInDrain(voting: string, learning: string, isLed: boolean) {
   return nextStep({ view, members, overdue: [], lease: null, version: 6 } as unknown as Situation);
 }
 
-test("a drain gives no zone half of the votes, and does not wait for an extra voter", () => {
+test("shards votes in one zone: a drain gives no zone half of the votes, and does not wait for an extra voter", () => {
   assert.deepEqual(stepInDrain("aabbc", "ac", true), { kind: "promote", node: 6 });
   assert.deepEqual(stepInDrain("caaabbc", "c", false), { kind: "promote", node: 7 });
   assert.deepEqual(stepInDrain("caaabbc", "c", true), { kind: "remove", node: 0 });
