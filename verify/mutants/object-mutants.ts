@@ -150,7 +150,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     file: RUNNER,
     find: "isApplied === true",
     replace: "true",
-    caughtBy: { search: "objects", scenario: "partitions", check: "callsInOrder" },
+    caughtBy: { tests: "src/objects/node/leader/runner.test.ts" },
   },
   {
     name: "objects logged late",

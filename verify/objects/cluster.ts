@@ -31,10 +31,11 @@ export class Cluster implements Surroundings {
   restartsFrozen = true;
   /** A disk has been full, so a call may be refused with `NoSpace`. */
   mayLackSpace = false;
-  /** `Surroundings` describes these three. */
+  /** `Surroundings` describes these four. */
   account: AccountRelease | null = null;
   refusedAccount: AccountRelease | null = null;
   crashes = 0;
+  crashesAfterEffect = false;
   /** With those that have been removed. */
   readonly #all: NodeMachine[] = [];
   /** The ids of the actions that have frozen a process. */

@@ -56,6 +56,14 @@ export async function setWrongYear({ site, model, machines }: Cluster): Promise<
   });
 }
 
+/** An effect then runs twice, which a crash at a random time seldom brings about. */
+export async function crashAfterEffect(cluster: Cluster): Promise<void> {
+  if (!injects("crash after an effect")) return;
+  cluster.crashesAfterEffect = true;
+  await cluster.site.log.sleep(FAULTS_MS / 2);
+  cluster.crashesAfterEffect = false;
+}
+
 /** The next release of Synod rolls through the nodes. `beforeLast` is awaited before the last one has its turn. */
 export async function upgradeSynod(
   cluster: Cluster,

@@ -47,6 +47,8 @@ export interface Surroundings {
   readonly refusedAccount: AccountRelease | null;
   /** How many processes the accounts have killed. */
   crashes: number;
+  /** The next process on which an effect succeeds dies before it can record that. */
+  crashesAfterEffect: boolean;
   /** An endless command has frozen the process of a machine. */
   onFrozen(machine: NodeMachine, invocation: Invocation): void;
 }
@@ -266,6 +268,12 @@ export class NodeMachine extends Machine {
       if (hasWorked === false || context.signal.aborted || dice.chance(0.05))
         throw new Error("the effect fails");
       model.endEffect(name);
+      if (!this.#world.crashesAfterEffect || !life.isAlive) return;
+      this.#world.crashesAfterEffect = false;
+      // The supervisor restarts it.
+      this.tell("* dies as soon as an effect has succeeded");
+      life.die();
+      return new Promise(() => {});
     };
   }
 

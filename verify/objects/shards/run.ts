@@ -7,7 +7,7 @@ import { trace } from "../../search/current-run.js";
 import { Callers } from "../callers.js";
 import { developCarelessly } from "../careless/developer.js";
 import { Causes } from "../causes.js";
-import { injectFault, setWrongYear } from "../faults.js";
+import { crashAfterEffect, injectFault, setWrongYear } from "../faults.js";
 import { cancelSome, retrySetAside } from "../pending-work.js";
 import { Readers } from "../readers.js";
 import { drawFirstRelease, drawReleases, finishReleases, rollOut } from "../releases.js";
@@ -18,7 +18,14 @@ import { loseMajority } from "./disaster.js";
 import { type Heritage, inherit } from "./heritage.js";
 import { foundWithWrongOptions, restartWithWrongOptions } from "./operator.js";
 import { ShardCluster } from "./shard-cluster.js";
-import { changeNodes, checkUpgraded, injectShardFault, keepNodes, upgradeWithMoves } from "./shard-faults.js";
+import {
+  changeNodes,
+  checkUpgraded,
+  injectShardFault,
+  keepNodes,
+  loseDataInMove,
+  upgradeWithMoves,
+} from "./shard-faults.js";
 import { checkWreck, takeWreck } from "./stopped-nodes.js";
 import { tryAtRest } from "./trials.js";
 
@@ -84,6 +91,7 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
     forEver.catch(log.fail);
   if (dice.decide("startsWhole", 0.8)) await cluster.whole();
 
+  const aimed = site.dice.fork("aimed faults");
   const comparesClocks = copies > 1;
   const readers = new Readers(cluster);
   const faults = (count: number, inject: (cluster: ShardCluster) => Promise<void>): Promise<void>[] =>
@@ -99,6 +107,8 @@ async function play(cluster: ShardCluster, inherited: Heritage | null): Promise<
     dice.decide("cancelsWork", 0.4) && cancelSome(cluster),
     !isCalm && dice.decide("hasSlowCommand", 0.2) && injectSlowCommand(cluster, callers),
     comparesClocks && dice.decide("hasWrongYear", 0.3) && setWrongYear(cluster),
+    !isCalm && aimed.decide("crashesAfterEffect", 0.05) && crashAfterEffect(cluster),
+    !isCalm && aimed.decide("losesDataInMove", 0.05) && loseDataInMove(cluster),
   ]);
   if (wreck !== null) await checkWreck(cluster, wreck);
   log.tell("-", "the faults end");

@@ -84,9 +84,10 @@ const MANY_CHANGES: Scenario = { changes: 4, maxChangeGapMs: 1000 };
 const LONG_FAULTS: Scenario = { faults: 5, maxFaultMs: 3000 };
 /** An effect that ends on a leader which is cut off runs again on the next one. */
 const PARTITIONS: Scenario = { ...LONG_FAULTS, fault: "cut", effectMs: 600 };
-const LOSS_IN_MOVE: Scenario = { ...MANY_CHANGES, nodes: 4, shards: 4, change: ["drain", "lose"] };
+const LOSS_IN_MOVE: Scenario = { ...SMALL, changes: 1, change: "drain", losesDataInMove: true };
 /** The trial finds as many nodes as the cluster began with. */
 const SAME_NODES: Scenario = {
+  losesDataInMove: false,
   changes: 1,
   change: "lose",
   loss: "folder",
@@ -142,11 +143,13 @@ export const SHARD_SCENARIOS: Scenarios = eachWith(
     forgottenVolumes: {
       ...TRIALS.forgottenVolumes,
       discovers: false,
-      change: "forget",
+      ...SAME_NODES,
+      hasLeaderLease: false,
+      hasStory: false,
       forgetsAtOnce: false,
     },
     replacedInTurn: { ...TRIALS.replacedInTurn, ...ROLLBACK, hasReleases: true },
-    deletedCopies: { ...TRIALS.deletedCopies, ...withStory("rollBackTypo") },
+    deletedCopies: { ...TRIALS.deletedCopies, crashesAfterEffect: true, ...withStory("rollBackTypo") },
     lateReplacement: { ...TRIALS.lateReplacement, ...SAME_NODES },
     slowCall: {
       ...TRIALS.slowCall,
@@ -157,11 +160,17 @@ export const SHARD_SCENARIOS: Scenarios = eachWith(
       ...withStory("rollBackCrash"),
     },
     endlessCall: { ...TRIALS.endlessCall, ...LOSS_IN_MOVE },
-    restartLoop: { ...TRIALS.restartLoop, ...ABORTED_DEPLOY, hasReleases: true },
+    restartLoop: { ...TRIALS.restartLoop, crashesAfterEffect: true, ...ABORTED_DEPLOY, hasReleases: true },
     fullMinority: { ...TRIALS.fullMinority, ...LOSS_IN_MOVE, ...BAD_MIGRATION, hasReleases: true },
     thinLinks: { ...TRIALS.thinLinks, ...TWO_MIGRATIONS, hasReleases: true },
     wrongClocks: { ...TRIALS.wrongClocks, ...PARTITIONS, ...SMALL, ...withStory("deleteAndBringBack") },
-    lostMajority: { ...LOST_MAJORITY, losesMajority: true },
+    lostMajority: {
+      ...LOST_MAJORITY,
+      losesMajority: true,
+      change: "forget",
+      forgetsAtOnce: false,
+      discovers: false,
+    },
     lostShard: { ...LOST_SHARD, ...UPGRADE, losesMajority: true },
     lossyLinks: { ...SMALL, ...SHORT, changes: 1, shardFaults: 3, shardFault: "noise" },
     singleCopies: { ...SMALL, ...SHORT, ...LONG_FAULTS, shards: 3, copies: 1, fault: ["crash", "cut"] },

@@ -191,6 +191,16 @@ export async function drain(cluster: ShardCluster, machine: ShardMachine): Promi
   );
 }
 
+/** The source or the target of the next move loses data. */
+export async function loseDataInMove(cluster: ShardCluster): Promise<void> {
+  await cluster.waitForMove(FAULTS_MS);
+  const [move] = cluster.placement?.moves ?? [];
+  const moving = startedMembers(cluster).filter(({ id }) => move?.from.includes(id) || move?.to.includes(id));
+  if (moving.length === 0 || !cluster.hasCatalog || cluster.isHealing || !cluster.hasSpareCopy) return;
+  cluster.reach("a node loses data during a move");
+  await cluster.whileHealing(() => loseData(cluster, cluster.site.dice.fork("loss in move").pick(moving)));
+}
+
 async function loseData(cluster: ShardCluster, machine: ShardMachine): Promise<void> {
   const dice = cluster.site.dice.fork("loss");
   const { id, copies } = machine;
