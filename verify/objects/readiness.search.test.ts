@@ -78,7 +78,8 @@ for (const [name, make] of Object.entries(CLUSTERS)) {
       await machine.running!.node.ready();
       const other = cluster.serving.find((running) => running.machine !== machine)!;
       lose("accept");
-      await new Callers(cluster).call(other, ROOM.type, ROOM.key);
+      // Alarms or messages would make the log grow, until the follower catches up from a snapshot.
+      await inScenario({ step: "cancel" }, () => new Callers(cluster).call(other, ROOM.type, ROOM.key));
       lose("learned");
       await log.sleep(1000);
       await probe(machine);
