@@ -39,7 +39,8 @@ export async function copyLastState(dataDir: string, copy: MendedFile): Promise<
   try {
     const pages = open(DAMAGED_NAME)!;
     const save = await lastSave(names, open);
-    copy.copy(pages, save?.open("sums") ?? null, save?.head.summary.size ?? (await pages.size()));
+    const summary = save?.head.summary;
+    copy.copy(pages, save?.open("sums") ?? null, summary?.size ?? (await pages.size()), summary?.total);
     if (save === null) return `nothing says when ${pages.path} was saved`;
     const entries: Entry[] = [];
     const gap = await readLog(dataDir, save.head, entries).catch(reasonOf);

@@ -1,11 +1,13 @@
 // A copy of damaged pages, with the checksums that its blocks should have. The log's patches can be applied to it even
 // where it is damaged or has them already, because they only overwrite.
+
 import { u32At } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
 import { BLOCK_BYTES, blockCount, ZERO_BLOCK } from "../pages/blocks.js";
 import { patchesIn } from "../pages/changes/patches.js";
 import { Damaged, type ReadableFile, readExactly } from "../pages/files/disk.js";
 import type { ByteFile } from "../pages/files/scratch-file.js";
+import { SumTable } from "../pages/saved/sum-table.js";
 
 const SUM_BYTES = 4;
 /** Trying all bits of a block takes a while, and where many blocks are damaged, single bits are not the cause. */
@@ -25,12 +27,17 @@ export class MendedFile {
     return !this.#sums.includes(undefined);
   }
 
-  copy(pages: ReadableFile, sums: ReadableFile | null, size: number): void {
+  /** `total` is the combined checksum of all blocks. If they have it, only the file of checksums can be damaged. */
+  copy(pages: ReadableFile, sums: ReadableFile | null, size: number, total?: number): void {
+    const actual = new SumTable();
     for (let block = 0; block < blockCount(size); block += 1) {
       const sum = sums && readIfPossible(sums, block * SUM_BYTES, new Uint8Array(SUM_BYTES));
       const bytes = readIfPossible(pages, block * BLOCK_BYTES, this.#buffer);
       this.put(block, bytes ?? ZERO_BLOCK, sum === null ? undefined : u32At(sum, 0));
+      actual.set(block, crc32(bytes ?? ZERO_BLOCK));
     }
+    if (actual.total(blockCount(size)) !== total) return;
+    for (const block of this.#sums.keys()) this.#sums[block] = actual.get(block);
   }
 
   put(block: number, bytes: Uint8Array, sum: number | undefined): void {

@@ -17,6 +17,8 @@ import { copyTable } from "./table-copy.js";
 const SCHEMA =
   "SELECT type, name, rootpage, sql FROM sqlite_schema WHERE name NOT GLOB 'sqlite_*' ORDER BY rowid";
 const SEQUENCES = "sqlite_sequence";
+/** SQLite reads parts of the header again after each error. */
+const HEADER_BYTES = 100;
 
 type SchemaRow = [type: string, name: string, rootpage: bigint, sql: string];
 
@@ -37,7 +39,8 @@ export function copyReadable(
   const read: ByteFile["read"] = (position, into) => {
     const blocks = [...range(Math.floor(position / BLOCK_BYTES), blockCount(position + into.length))];
     if (blocks.some((block) => damaged.has(block))) {
-      if (hasSchema && position > 0) throw new Unreadable("damaged", "a block has a wrong checksum");
+      if (hasSchema && position >= HEADER_BYTES)
+        throw new Unreadable("damaged", "a block has a wrong checksum");
       losses.add("the schema was read from a damaged block: compare it with your migrations");
     }
     return from.read(position, into);

@@ -21,9 +21,9 @@ export function copyTable(source: Handle, target: Handle, name: string): boolean
   const isFree = (alias: string): boolean => columns.every((column) => column.toLowerCase() !== alias);
   const rowid = hasRowid ? ["rowid", "_rowid_", "oid"].find(isFree) : undefined;
   const names = [...(rowid === undefined ? [] : [rowid]), ...columns.map(quoted)];
-  const select = `SELECT ${names} FROM ${quoted(name)} NOT INDEXED`;
+  const select = `SELECT ${names.map(packed)} FROM ${quoted(name)} NOT INDEXED`;
   const insert = target.prepare(
-    `INSERT OR IGNORE INTO ${quoted(name)} (${names}) VALUES (${names.map(() => "?")})`,
+    `INSERT OR IGNORE INTO ${quoted(name)} (${names}) VALUES (${names.map((_, i) => unpacked(`?${i + 1}`))})`,
   );
   const take: Take = (row) => {
     insert.bind(row);
@@ -38,6 +38,17 @@ export function copyTable(source: Handle, target: Handle, name: string): boolean
   } finally {
     insert.finalize();
   }
+}
+
+/** Text travels as bytes, since it need not be valid UTF-8. A first byte tells it from a blob. */
+function packed(column: string): string {
+  return `CASE typeof(${column}) WHEN 'text' THEN CAST('t' || ${column} AS BLOB)
+    WHEN 'blob' THEN CAST('b' || ${column} AS BLOB) ELSE ${column} END`;
+}
+
+function unpacked(value: string): string {
+  return `CASE WHEN typeof(${value}) <> 'blob' THEN ${value}
+    WHEN substr(${value}, 1, 1) = CAST('t' AS BLOB) THEN CAST(substr(${value}, 2) AS TEXT) ELSE substr(${value}, 2) END`;
 }
 
 function searchRowids(source: Handle, select: string, rowid: string, take: Take): void {

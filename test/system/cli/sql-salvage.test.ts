@@ -23,6 +23,8 @@ const SCHEMA = [
   `INSERT INTO tags SELECT i, printf('%-100s', 'tag ' || i) FROM ${numbers(1000)}`,
   "CREATE VIRTUAL TABLE words USING fts5(word)",
   "CREATE TRIGGER noting AFTER INSERT ON orders BEGIN INSERT INTO words VALUES (new.item); END",
+  "CREATE TABLE odd (value UNIQUE)",
+  "INSERT INTO odd VALUES (CAST(x'e4' AS TEXT)), (CAST(x'f600f6' AS TEXT)), (''), (x''), (x'7400'), (1.0)",
   "PRAGMA user_version = 7",
 ];
 const CONTENT = `SELECT (SELECT count(*) FROM orders WHERE item = printf('%-3000s', 'order ' || id)) AS sound,
@@ -121,6 +123,30 @@ test("worse damage costs only the rows in its blocks, and their tables are named
   );
   await run("INSERT INTO orders (item) VALUES ('late')");
   assert.deepEqual(await run(CONTENT), { sound: 96, orders: 98, late: 2, user_version: 7 });
+});
+
+test("a ruined sector of checksums costs no rows", async (t) => {
+  const dataDir = await lost("sums");
+  damage(dataDir, "sums", (bytes) => bytes.fill(0, 0, 512));
+  const { run, warnings } = await salvaged(t, dataDir);
+  assert.equal(warnings, "");
+  assert.deepEqual(await run(CONTENT), { sound: 100, orders: 101, late: 1, user_version: 7 });
+});
+
+test("beside a damaged first block, the tables after a damaged one are saved byte for byte", async (t) => {
+  const dataDir = await lost("pages");
+  // This is free space in the page of the schema.
+  damage(dataDir, "damaged.db", (bytes) => bytes.write("garbage", 400));
+  damage(dataDir, "damaged.db", overwriting("order 40"));
+  damage(dataDir, "journal-1", (bytes) => bytes.fill(0));
+  const { run, warnings } = await salvaged(t, dataDir);
+  assert.match(warnings, /schema was read from a damaged block/);
+  assert.deepEqual(
+    await run("SELECT group_concat(typeof(value) || hex(value) ORDER BY rowid) AS found FROM odd"),
+    {
+      found: "textE4,textF600F6,text,blob,blob7400,real312E30",
+    },
+  );
 });
 
 test("the pages alone, as 0.6.0 has kept them, are saved with warnings", async (t) => {
