@@ -39,7 +39,10 @@ export function checkOwnRoom(replica: PageReplica, bytes: number): void {
 /** Rejects with `NoSpace` if a voter lacks the room, and no majority has it. Mere silence is left to the proposal. */
 export function checkRoomOfMajority(replica: PageReplica, bytes: number): Promise<void> {
   const { connected, id: self } = replica.status();
-  const voters = replica.members().filter(({ id, isWitness }) => !isWitness && replica.voters.includes(id));
+  const voters = replica.members().filter(({ id }) => replica.voters.includes(id));
+  const holders = voters.filter(({ isWitness }) => !isWitness);
+  // A witness stands in for a replica that is full, as it does for one that is down (W2).
+  const witnesses = voters.filter(({ id, isWitness }) => isWitness && connected.includes(id)).length;
   return new Promise((resolve, reject) => {
     let roomy = 0;
     let refusal: NoSpace | null = null;
@@ -48,9 +51,9 @@ export function checkRoomOfMajority(replica: PageReplica, bytes: number): Promis
       if (room === null) return;
       if (room < bytes) refusal = lackOn(id, bytes - room);
       else roomy += 1;
-      if (2 * roomy > voters.length) resolve();
+      if (2 * (roomy + witnesses) > voters.length) resolve();
     };
-    Promise.all(voters.map(({ id }) => ask(id))).then(
+    Promise.all(holders.map(({ id }) => ask(id))).then(
       () => (refusal === null ? resolve() : reject(refusal)),
       reject,
     );
