@@ -119,3 +119,30 @@ for (const [name, make] of Object.entries(CLUSTERS)) {
     });
   });
 }
+
+test("shards blocked link: a node is not ready while one long message blocks the link from its leader", async (t) => {
+  const cluster = await CLUSTERS["several shards"]();
+  const { log, network } = cluster.site;
+  const sends = t.mock.method(Hub.prototype, "send");
+  return play(t, cluster, async () => {
+    await cluster.whole();
+    await log.sleep(5000);
+    const shard = cluster.shardOf(ROOM);
+    const { leader } = cluster.placement!.shards[shard]!;
+    const [blocked, other] = cluster.holdersOf(shard).filter(({ id }) => id !== leader);
+    await blocked!.running!.node.ready();
+    const hub = sends.mock.calls.map((call) => call.this as Hub).find(({ view }) => view.self === leader)!;
+    const frame = sends.mock.calls
+      .map(({ arguments: [, sent] }) => sent)
+      .find((sent) => sent.kind === "frame")!;
+    network.wire(leader, blocked!.id).bytesPerMs = 100;
+    // It is for no run of any copy, so it only takes up the link, for twelve seconds.
+    hub.send(blocked!.id, { ...frame, toRun: 0, isBulk: false, bytes: new Uint8Array(1_200_000) });
+    await log.sleep(1000);
+    await probe(blocked!);
+    await log.sleep(6000);
+    await assert.rejects(probe(blocked!), /far behind/);
+    await probe(other!);
+    await blocked!.running!.node.ready();
+  });
+});

@@ -262,6 +262,12 @@ export class Replica<C, R, Q, A> {
     return this.#running?.slowPeers.has(peer) === true;
   }
 
+  /** Whether one message has blocked the link from `peer` for so long that calls which need that peer time out. */
+  isLinkBlocked(peer: ReplicaId): boolean {
+    const running = this.#running;
+    return running !== null && (running.congestion.of(peer)?.blockedMs ?? 0) >= running.lag.farBehindMs;
+  }
+
   /** Whether the link to `peer` is congested, while those to a quorum are not. */
   isStraggler(peer: ReplicaId): boolean {
     return this.#running?.congestion.isStraggler(peer) === true;

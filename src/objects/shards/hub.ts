@@ -63,6 +63,8 @@ export class Hub implements HubPort {
   /** While this is `held`, there is a plan, but the hosts have not been given it. */
   #copies: "unplanned" | "held" | "started" = "unplanned";
   #resets = 0;
+  /** The nodes from which nothing has arrived for long, because one message blocks their link. */
+  #blockedNodes: readonly NodeId[] = [];
   /** The other nodes lack the newest report. */
   #isReportDue = false;
   /** The parts of this node lack the newest view. */
@@ -110,6 +112,7 @@ export class Hub implements HubPort {
     });
     this.#stopTimer = every(this.placementGroup.replica.clock, TICK_MS, () => {
       this.#multiplexer.probe();
+      this.#followBlockedLinks();
       this.#planner.tick(TICK_MS);
     });
     void this.placementGroup.replica.crashed.then(this.fail);
@@ -237,8 +240,28 @@ export class Hub implements HubPort {
     return {
       facts: this.#options.facts,
       revision: this.#plan?.revision ?? 0,
-      copies: [...this.#ownCopies.values()],
+      copies: [...this.#ownCopies.values()].map((copy) =>
+        this.#isLeaderBlocked(copy) ? { ...copy, isFarBehind: true } : copy,
+      ),
     };
+  }
+
+  /** Such a copy cannot hear what is chosen, so it does not know itself that it is behind. */
+  #isLeaderBlocked({ leader, members }: CopyReport): boolean {
+    return members.some(({ id, node }) => id === leader && this.#blockedNodes.includes(node));
+  }
+
+  #followBlockedLinks(): void {
+    const { replica } = this.placementGroup;
+    // Otherwise readiness would flap between one long message and the next.
+    const isStillBusy = (node: NodeId): boolean =>
+      this.#blockedNodes.includes(node) && replica.clock.now() - replica.carriedAt(node) < TICK_MS;
+    const blocked = [...this.#multiplexer.connected].filter(
+      (node) => replica.isLinkBlocked(node) || isStillBusy(node),
+    );
+    if (String(blocked) === String(this.#blockedNodes)) return;
+    this.#blockedNodes = blocked;
+    this.#reportChanged();
   }
 
   #sendReport(): void {

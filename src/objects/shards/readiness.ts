@@ -118,12 +118,11 @@ export class Readiness {
   }
 }
 
-/** If no copy keeps up, the shard is at fault, and must not take all its nodes away from the other shards. */
+/** If most copies are behind, the shard is at fault, and must not take their nodes away from the other shards. */
 function lagsAlone({ copies }: ShardView, self: NodeId): boolean {
-  return (
-    copies.some(({ node, isFarBehind }) => node === self && isFarBehind) &&
-    copies.some(({ isServing, isFarBehind }) => isServing && !isFarBehind)
-  );
+  const behind = copies.filter(({ isFarBehind }) => isFarBehind);
+  const keepingUp = copies.filter(({ isServing, isFarBehind }) => isServing && !isFarBehind);
+  return behind.some(({ node }) => node === self) && behind.length <= keepingUp.length;
 }
 
 function hasFittingCopy({ copies }: ShardView): boolean {

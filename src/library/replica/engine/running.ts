@@ -508,7 +508,11 @@ export class Running<C, R, Q, A> implements Phase<C> {
         this.#transfer.onMessage(from, message);
         timer.rearm();
       },
-      onBundle: (from, message) => tunnel?.onBundle(from, message),
+      onBundle: (from, message) => {
+        // Bulk messages have a connection of their own.
+        if (!message.isBulk) this.congestion.onMessage(from);
+        tunnel?.onBundle(from, message);
+      },
       onProgram: (from, message) => questions.onMessage(from, message, clock.now()),
       onCompared: () => this.#followHistories(),
     });

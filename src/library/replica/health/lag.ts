@@ -21,7 +21,7 @@ export interface LagPorts {
 
 export class Lag {
   readonly #ports: LagPorts;
-  readonly #farBehindMs: number;
+  readonly farBehindMs: number;
   /** The slot that is being timed, and since when. Null while nothing is left to execute. */
   #goal: { readonly slot: Slot; readonly since: number } | null = null;
   /** How long the goal before it took. A replica that has just started has yet to show that it keeps up. */
@@ -30,7 +30,7 @@ export class Lag {
 
   constructor(ports: LagPorts) {
     this.#ports = ports;
-    this.#farBehindMs = Math.min(Math.max(ports.requestTimeoutMs, FAR_BEHIND_MS.min), FAR_BEHIND_MS.max);
+    this.farBehindMs = Math.min(Math.max(ports.requestTimeoutMs, FAR_BEHIND_MS.min), FAR_BEHIND_MS.max);
   }
 
   get ms(): number {
@@ -44,7 +44,7 @@ export class Lag {
 
   /** Call this after every turn, and whenever the executor has run. `dueUpTo` is what it should have executed. */
   follow(appliedUpTo: Slot, dueUpTo: Slot): void {
-    if (this.#ports.blockedMs() >= this.#farBehindMs) {
+    if (this.#ports.blockedMs() >= this.farBehindMs) {
       this.#isFarBehind = true;
       return;
     }
@@ -56,7 +56,7 @@ export class Lag {
     }
     const now = this.#ports.now();
     if (goal !== null && appliedUpTo < goal.slot) {
-      this.#isFarBehind ||= now - goal.since >= this.#farBehindMs;
+      this.#isFarBehind ||= now - goal.since >= this.farBehindMs;
       return;
     }
     this.#goal = { slot: dueUpTo, since: now };
