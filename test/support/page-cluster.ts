@@ -1,26 +1,39 @@
 // Replicas with the shipped page machine in virtual time. Log and pages share a virtual disk, and so its space and its
 // power failures. The cluster notes what they execute, and fails if they differ, or if one stops without a reason.
+
 import assert from "node:assert/strict";
-import { Random } from "../../src/base/random.js";
+import { FIRST_ID, type StateId } from "../../src/database/pages/blocks.js";
 import type { Entry } from "../../src/database/pages/changes/entry.js";
 import { Damaged, type PageDisk } from "../../src/database/pages/files/disk.js";
 import { PageMachine, type PageReplica } from "../../src/database/pages/machine.js";
 import { Pages } from "../../src/database/pages/pages.js";
 import type { Inspector } from "../../src/database/pages/plain-files.js";
 import { PAGE_SIZES, type PageSizes } from "../../src/database/pages/sizes.js";
-import { StateCorrupt } from "../../src/library/machine/machine.js";
-import { defaultConfig } from "../../src/paxos/cluster/genesis.js";
+import { StateCorrupt, type StateMachine } from "../../src/library/machine/machine.js";
+import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
+import { type RestoreSource, restore } from "../../src/library/replica/startup/restoring.js";
+import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
+import {
+  type ClusterConfig,
+  clusterIdOf,
+  defaultConfig,
+  restoredConfig,
+} from "../../src/paxos/cluster/genesis.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import { VirtualDisk } from "../../src/testing/virtual/disk.js";
 import { VirtualHost } from "../../src/testing/virtual/host.js";
 import { GOOD_WIRE, SimNetwork, UNWATCHED, type Wire } from "../../src/testing/virtual/network.js";
 import { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import { type Dice, streamOf } from "../../verify/dice.js";
 import { MemoryPageDisk } from "./page-disk.js";
 
 /** So short that a replica which was away for a moment needs a snapshot. */
 const LOG_SIZES = { segmentBytes: 32 << 10, tailBytes: 32 << 10, mostHeldBytes: 96 << 10 };
 /** No test damages that often, so with more, some damage is never mended. */
 const MOST_DAMAGE_REPORTS = 12;
+const IMPORT_SUM = "ab".repeat(32);
+/** No multiple of a block. */
+const IMPORT_CHUNK_BYTES = 10_000;
 
 /** For machines that neither import a file nor check a backup. */
 const NO_INSPECTOR: Inspector = {
@@ -42,6 +55,8 @@ export async function openPageMachine(
 /** A replica from its start to its end. */
 export interface PageLife {
   readonly id: number;
+  /** Then its `machine` is never opened. */
+  readonly isWitness: boolean;
   readonly process: ProcessLife;
   readonly disk: MemoryPageDisk;
   readonly machine: PageMachine;
@@ -58,7 +73,34 @@ export interface Executed {
   readonly at: number;
 }
 
+export interface ImportedFile {
+  readonly bytes: Uint8Array;
+  /** Gets each replica's copy, in place of the engine. */
+  inspect?(bytes: Uint8Array): Promise<void>;
+}
+
+export function addressOf(id: number): string {
+  return `replica-${id}:1`;
+}
+
+function sourceOf({ bytes }: ImportedFile): RestoreSource {
+  return {
+    path: "imported.db",
+    slot: 1,
+    sum: IMPORT_SUM,
+    database: { migrations: undefined },
+    check: async () => {},
+    async *state() {
+      for (let at = 0; at < bytes.length; at += IMPORT_CHUNK_BYTES)
+        yield bytes.subarray(at, at + IMPORT_CHUNK_BYTES);
+    },
+  };
+}
+
 export interface PageClusterOptions {
+  readonly witness?: number;
+  /** The first members start from it, and keep that option at every restart. */
+  readonly imported?: ImportedFile;
   readonly seed?: number;
   readonly replicas?: number;
   readonly sizes?: PageSizes;
@@ -69,6 +111,8 @@ export interface PageClusterOptions {
 }
 
 interface Host {
+  readonly dice: Dice;
+  readonly isWitness: boolean;
   readonly virtual: VirtualHost;
   readonly disk: VirtualDisk;
   life: PageLife | null;
@@ -77,7 +121,12 @@ interface Host {
 
 export class PageCluster {
   readonly time = new PassingTime();
-  readonly ids: readonly number[];
+  /** The members whose machines are in use. */
+  ids: readonly number[];
+  /** Those that may find themselves removed. */
+  readonly leaving = new Set<number>();
+  /** The state with which the cluster has formed. */
+  firstId: StateId = FIRST_ID;
   readonly sizes: PageSizes;
   /** The entries of the log, in its order. */
   readonly log: Executed[] = [];
@@ -86,9 +135,10 @@ export class PageCluster {
   /** What they have said. */
   readonly damageReports: string[] = [];
   readonly #options: PageClusterOptions;
-  readonly #random: Random;
+  readonly #dice: Dice;
+  readonly #config: ClusterConfig;
   readonly #network: SimNetwork;
-  readonly #hosts: readonly Host[];
+  readonly #hosts: Host[];
   /** Whether each entry was applied, by its slot and its place in that. */
   readonly #results = new Map<string, boolean>();
   #fail = (_error: Error): void => {};
@@ -97,15 +147,50 @@ export class PageCluster {
     const { seed = 1, replicas = 3, sizes = PAGE_SIZES } = options;
     this.#options = options;
     this.sizes = sizes;
-    this.#random = new Random(seed);
+    this.#dice = streamOf(seed, "cluster");
     this.ids = Array.from({ length: replicas }, (_, i) => i + 1);
-    this.#network = new SimNetwork(this.time.queue, this.#random, this.ids, UNWATCHED, false);
-    this.#hosts = this.ids.map((id) => ({
-      virtual: new VirtualHost(id, this.#network, this.#random),
-      disk: new VirtualDisk(this.time.queue, this.#random),
+    const members = this.ids.map((id) => ({ id, address: addressOf(id) }));
+    this.#config = defaultConfig("test", members, "majority", options.witness);
+    this.#network = new SimNetwork(
+      this.time.queue,
+      this.#dice.fork("network"),
+      [...this.ids],
+      UNWATCHED,
+      false,
+    );
+    this.#hosts = this.ids.map((id) => this.#newHost(id, id === options.witness));
+  }
+
+  #newHost(id: number, isWitness: boolean): Host {
+    const dice = this.#dice.fork(`host ${id}`);
+    return {
+      dice,
+      isWitness,
+      virtual: new VirtualHost(id, this.#network, dice),
+      disk: new VirtualDisk(this.time.queue, dice.fork("disk")),
       life: null,
       onEnd: () => {},
-    }));
+    };
+  }
+
+  /** Starts a member that has just been added. */
+  join(id: number, isWitness: boolean): void {
+    assert.equal(id, this.#hosts.length + 1);
+    this.#network.add(id);
+    this.#hosts.push(this.#newHost(id, isWitness));
+    this.start(id);
+    this.ids = [...this.ids, id];
+  }
+
+  /** Switches a machine off for good. */
+  retire(id: number): void {
+    this.kill(id);
+    this.ids = this.ids.filter((each) => each !== id);
+  }
+
+  /** The members that have the pages, which a witness has not. */
+  get holders(): number[] {
+    return this.ids.filter((id) => !this.#hosts[id - 1]!.isWitness);
   }
 
   /** The latest life of a replica, which may have ended. */
@@ -119,7 +204,7 @@ export class PageCluster {
 
   /** The replicas that would answer a local read. */
   get serving(): PageLife[] {
-    return this.ids
+    return this.holders
       .map((id) => this.life(id))
       .filter(({ process, replica }) => process.isAlive && replica.isReadable);
   }
@@ -135,16 +220,23 @@ export class PageCluster {
   }
 
   /** Forms the cluster, lets time pass while `work` runs, and ends all processes. */
-  async run(work: () => Promise<void>): Promise<void> {
+  async run(work: () => Promise<void>, whileForming?: () => Promise<void>): Promise<void> {
     const failed = new Promise<never>((_, reject) => {
       this.#fail = reject;
     });
-    const formed = Promise.all(this.ids.map((id) => this.start(id).replica.ready()));
+    const formed = this.#form(whileForming);
     try {
       await this.time.answer(Promise.race([failed, formed.then(work)]));
     } finally {
       for (const { virtual } of this.#hosts) virtual.halt();
     }
+  }
+
+  async #form(meanwhile?: () => Promise<void>): Promise<void> {
+    for (const id of this.ids) this.start(id);
+    await meanwhile?.();
+    await Promise.all(this.ids.map((id) => this.life(id).replica.ready()));
+    this.firstId = this.serving[0]!.machine.durable.state.current.id;
   }
 
   /** Ends `run` with the error. */
@@ -154,23 +246,38 @@ export class PageCluster {
 
   start(id: number): PageLife {
     const host = this.#hosts[id - 1]!;
-    const process = new ProcessLife(this.time.queue, new Random(this.#random.below(2 ** 32)));
+    const { isWitness } = host;
+    const { imported } = this.#options;
+    const process = new ProcessLife(this.time.queue, host.dice.fork("process"));
     const logDisk = host.disk.view(process);
     const disk = new MemoryPageDisk(host.disk.memory, process);
     const machine = new PageMachine({
       openDisk: async () => disk,
       sizes: this.sizes,
-      inspector: NO_INSPECTOR,
+      inspector: {
+        ...NO_INSPECTOR,
+        adopt: async (path) => imported?.inspect?.(host.disk.memory.bytesOf(path)),
+      },
     });
-    const members = this.ids.map((each) => ({ id: each, address: `replica-${each}:1` }));
+    const isFounder = id <= this.#config.members.length;
+    const running = imported === undefined ? this.#config : restoredConfig(this.#config, IMPORT_SUM);
+    const cluster = isFounder ? this.#config : { ...running, ...(isWitness && { witness: id }) };
+    const openMachine = async (): Promise<StateMachine<Entry, boolean, never, never>> => {
+      if (isWitness) return new WitnessMachine();
+      const tell = (fault: string): void => this.#noteStop(id, new StateCorrupt(fault));
+      await machine.durable.openIn({ dataDir: "", mustSync: true, tell });
+      return machine;
+    };
     const replica: PageReplica = host.virtual.boot(process, {
-      cluster: defaultConfig("test", members),
+      cluster,
+      clusterId: isFounder ? undefined : clusterIdOf(running),
       requestTimeoutMs: this.#options.requestTimeoutMs ?? 6000,
       openStorage: async (prepare) => {
+        const options = { id, cluster, now: process.wallNow(), randomHex: host.dice.hex, openMachine };
+        const restored =
+          isFounder && imported !== undefined ? await restore(logDisk, sourceOf(imported), options) : null;
         await prepare(logDisk);
-        const tell = (fault: string): void => this.#noteStop(id, new StateCorrupt(fault));
-        await machine.durable.openIn({ dataDir: "", mustSync: true, tell });
-        return { disk: logDisk, machine, release: async () => {} };
+        return { disk: logDisk, machine: restored ?? (await openMachine()), release: async () => {} };
       },
       archivesLog: this.#options.archivesLog,
       ...LOG_SIZES,
@@ -179,9 +286,18 @@ export class PageCluster {
       host.onEnd = resolve;
     });
     replica.start();
-    const life: PageLife = { id, process, disk, machine, replica, pages: new Pages(replica), ended };
+    const life: PageLife = {
+      id,
+      isWitness,
+      process,
+      disk,
+      machine,
+      replica,
+      pages: new Pages(replica),
+      ended,
+    };
     host.life = life;
-    this.#watch(life);
+    if (!isWitness) this.#watch(life);
     this.#supervise(life).catch(this.#fail);
     this.#options.onStart?.(life);
     return life;
@@ -214,11 +330,12 @@ export class PageCluster {
   async #supervise({ id, process, replica }: PageLife): Promise<void> {
     const error = await replica.crashed;
     if (!process.isAlive) return;
-    this.#noteStop(id, error);
+    const hasLeft = error instanceof MemberRemoved && this.leaving.has(id);
+    if (!hasLeft) this.#noteStop(id, error);
     await replica.close();
     if (!process.isAlive) return;
     this.kill(id);
-    this.start(id);
+    if (!hasLeft) this.start(id);
   }
 
   #noteStop(id: number, error: Error): void {
@@ -240,7 +357,7 @@ export class PageCluster {
   crash(id: number): string | null {
     this.kill(id);
     this.disk(id).losePower();
-    return this.life(id).disk.tear(this.#random);
+    return this.life(id).disk.tear(this.#hosts[id - 1]!.dice);
   }
 
   /** Changes the links between a replica and all others; by default, cuts them. */

@@ -7,6 +7,7 @@ import type { PageCluster } from "../../test/support/page-cluster.js";
 import { FOLDER } from "../../test/support/page-disk.js";
 import type { Dice } from "../dice.js";
 import { injects } from "../search/current-run.js";
+import { Operator } from "./operator.js";
 
 export const FAULT_SITUATIONS = [
   "a power failure tears the file",
@@ -15,6 +16,13 @@ export const FAULT_SITUATIONS = [
   "a recovery is interrupted",
   "a disk is full",
   "an overwrite finds no space",
+  "an import is interrupted",
+  "a running member is replaced",
+  "a dead member is replaced",
+  "a witness is replaced",
+  "a new member crashes",
+  "a cluster grows and shrinks",
+  "the leader is removed",
 ] as const;
 
 /** Short, so that an outcome becomes unknown without a long wait. */
@@ -26,6 +34,7 @@ export class Faults {
   readonly #world: PageCluster;
   readonly #dice: Dice;
   readonly #reach: Reach;
+  readonly #operator: Operator;
   /** Only one replica ever loses its state. */
   readonly #rotting: number;
   hasFilledDisk = false;
@@ -34,13 +43,24 @@ export class Faults {
     this.#world = world;
     this.#dice = dice;
     this.#reach = reach;
-    this.#rotting = dice.pick(world.ids);
+    this.#operator = new Operator(world);
+    this.#rotting = dice.pick(world.holders);
+  }
+
+  /** Call this when the first members have just been started. */
+  async whileForming(): Promise<void> {
+    const world = this.#world;
+    if (!this.#dice.chance(0.5) || !injects("a crash while the cluster forms")) return;
+    const id = this.#dice.pick(world.ids);
+    await this.#endAtSomeWrite(id, 60);
+    if (world.disk(id).memory.has("restoring")) this.#reach("an import is interrupted");
+    world.start(id);
   }
 
   some(): Promise<unknown> {
     const dice = this.#dice;
     const { ids, leader } = this.#world;
-    const id = dice.chance(0.3) ? leader || 1 : dice.pick(ids);
+    const id = dice.chance(0.3) ? leader || ids[0]! : dice.pick(ids);
     const faults = {
       crash: () => this.#crash(id),
       blackout: () => Promise.all(ids.map((each) => this.#crash(each))),
@@ -52,8 +72,10 @@ export class Faults {
       fill: () => Promise.all((dice.chance(0.3) ? ids : [id]).map((each) => this.#fill(each))),
       refuse: () => this.#refuseWrites(id),
       damage: () => this.#damage(this.#rotting),
+      replace: () => this.#replace(id),
+      resize: () => this.#growAndShrink(id),
     };
-    const kind = dice.weighted({
+    const kind = dice.chooseWeighted("fault", {
       crash: 6,
       blackout: 2,
       close: 1,
@@ -63,9 +85,44 @@ export class Faults {
       catchUp: 2,
       fill: 3,
       refuse: 2,
-      damage: 2,
+      damage: ids.includes(this.#rotting) ? 2 : 0,
+      replace: 1.5,
+      resize: 0.5,
     });
     return injects(`${kind}, aimed at replica ${id}`) ? faults[kind]() : Promise.resolve();
+  }
+
+  async #replace(id: number): Promise<void> {
+    const world = this.#world;
+    // Beside a damaged replica, it may have the only sound state.
+    const isDead = this.#dice.chance(0.5) && [...world.damaged].every((damaged) => damaged === id);
+    world.leaving.add(id);
+    if (isDead) world.retire(id);
+    await this.#addMember(id);
+    await this.#operator.untilGone(id);
+    this.#reach(isDead ? "a dead member is replaced" : "a running member is replaced");
+    if (world.life(id).isWitness) this.#reach("a witness is replaced");
+  }
+
+  async #growAndShrink(leaving: number): Promise<void> {
+    const world = this.#world;
+    await this.#addMember();
+    await this.#last();
+    if (leaving === world.leader) this.#reach("the leader is removed");
+    world.leaving.add(leaving);
+    await this.#operator.remove(leaving);
+    await this.#operator.untilGone(leaving);
+    this.#reach("a cluster grows and shrinks");
+  }
+
+  async #addMember(replaces?: number): Promise<void> {
+    const id = await this.#operator.add(replaces);
+    if (this.#dice.chance(0.4)) {
+      await this.#endAtSomeWrite(id, 80);
+      this.#reach("a new member crashes");
+      this.#world.start(id);
+    }
+    await this.#operator.untilVoter(id);
   }
 
   #last(): Promise<void> {
@@ -83,9 +140,9 @@ export class Faults {
   }
 
   /** A save takes a millisecond, so a crash at a random time would seldom hit one. */
-  async #endAtSomeWrite(id: number): Promise<void> {
+  async #endAtSomeWrite(id: number, maxWrites = 25): Promise<void> {
     const { disk, ended } = this.#world.life(id);
-    let left = this.#dice.below(25);
+    let left = this.#dice.below(maxWrites);
     disk.beforeChange = () => {
       left -= 1;
       if (left < 0) this.#end(id);
@@ -218,7 +275,7 @@ export class Faults {
   async #damage(id: number): Promise<void> {
     const dice = this.#dice;
     const { memory } = this.#world.disk(id);
-    const ending = dice.pick([".pages", ""]);
+    const ending = dice.decide("damagesPages", 0.5) ? ".pages" : "";
     const paths = memory
       .names()
       .filter((path) => path.startsWith(FOLDER) && path.endsWith(ending) && memory.bytesOf(path).length > 0);
@@ -229,12 +286,12 @@ export class Faults {
     // Most files have only padding after their first bytes.
     const at = dice.below(dice.pick([Math.min(40, bytes.length), bytes.length]));
     const block = at - (at % BLOCK_BYTES);
-    const kind = dice.weighted({ flip: 4, zeros: 1, misplace: 1, unreadable: 1 });
+    const kind = dice.chooseWeighted("damage", { flip: 4, zeros: 1, misplace: 1, unreadable: 1 });
     if (kind === "flip") bytes[at]! ^= 1 << dice.below(8);
     else if (kind === "zeros") bytes.fill(0, block, block + BLOCK_BYTES);
     else if (kind === "misplace") bytes.copyWithin(0, block, block + BLOCK_BYTES);
     else memory.loseSectors(path, at, at + 1);
-    if (dice.chance(0.3)) {
+    if (dice.decide("restartsDamaged", 0.3)) {
       this.#world.kill(id);
       this.#world.start(id);
     }

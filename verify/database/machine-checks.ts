@@ -4,7 +4,6 @@ import {
   BLOCK_BYTES,
   type BlockSource,
   blockCount,
-  FIRST_ID,
   readBytes,
   type Snapshot,
   type StateId,
@@ -14,12 +13,7 @@ import type { PageMachine } from "../../src/database/pages/machine.js";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
-import {
-  type Executed,
-  openPageMachine,
-  type PageCluster,
-  type PageLife,
-} from "../../test/support/page-cluster.js";
+import { openPageMachine, type PageCluster, type PageLife } from "../../test/support/page-cluster.js";
 import { FOLDER, MemoryPageDisk } from "../../test/support/page-disk.js";
 
 export const MACHINE_SITUATIONS = [
@@ -70,8 +64,8 @@ export function watchMachine(world: PageCluster, { id, machine, replica }: PageL
 }
 
 /** Checks which entries were applied (rules 1 and 6), and returns the ids of all states in their order. */
-export function checkLog(log: readonly Executed[], reach: Reach): StateId[] {
-  const states = [FIRST_ID];
+export function checkLog({ log, firstId }: PageCluster, reach: Reach): StateId[] {
+  const states = [firstId];
   let pieces: StateId[] = [];
   for (const { entry, isApplied } of log) {
     const own = pieces.filter((id) => id === entry.id).length;
@@ -117,7 +111,7 @@ export async function untilMended(world: PageCluster, reach: Reach): Promise<voi
     );
     await world.sleep(400);
     const well = (await Promise.all(world.serving.map(isWell))).filter(Boolean);
-    goodLooks = well.length === world.ids.length ? goodLooks + 1 : 0;
+    goodLooks = well.length === world.holders.length ? goodLooks + 1 : 0;
   }
   assert.equal(
     new Set(world.serving.map(({ machine }) => machine.digest())).size,

@@ -25,7 +25,7 @@ interface Listing {
 }
 
 interface Seeded extends Listing {
-  /** Its own folder, and those of other searches from which it imports. */
+  /** Its own folder, and the others outside src/ from which it imports. */
   readonly folders: readonly string[];
   readonly hasScenarioFiles?: true;
   /** For a search whose seeds are so short that a planted bug may take more of them than usual. */
@@ -60,14 +60,14 @@ const SEEDED = {
     folders: ["verify/sim"],
     load: async (files) => (await import("../sim/cli/search.js")).clusterSearch({ ...files, leases: true }),
     hasScenarioFiles: true,
-    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-30"], nightly: ["--hours 0.5"] },
+    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-50"], nightly: ["--hours 0.5"] },
   },
   walks: {
     what: "the bare core of the protocol, with any order of messages, crashes and leaders",
     folders: ["verify/sim", "verify/walks", "test/core"],
     load: async () => (await import("../walks/search.js")).search,
     maxSeedsPerBug: 2000,
-    suites: {},
+    suites: { check: ["--seeds 1-100"], ci: ["--seeds 1501-1700"], nightly: [newSeeds(5000)] },
   },
   server: {
     what: "the whole member of the etcd server, with features drawn at random",
@@ -102,23 +102,23 @@ const SEEDED = {
   },
   "store-crashes": {
     what: "a power failure before each sync of a defragmentation",
-    folders: ["verify/chaos", "verify/crash-states"],
+    folders: ["verify/chaos", "verify/crash-states", "test/support"],
     load: async () => (await import("../crash-states/store/search.js")).search,
     usesRealTime: true,
     suites: { ci: ["--seeds 1-2"], nightly: [newSeeds(50)] },
   },
   database: {
     what: "openDatabase against native SQLite",
-    folders: ["verify/archive", "verify/database", "verify/sqlite"],
+    folders: ["verify/archive", "verify/database", "verify/sqlite", "test/support"],
     load: async () => (await import("../database/sql/search.js")).search,
     needsSqlite: true,
-    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-20"], nightly: [newSeeds(1000)] },
+    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
   pages: {
     what: "its replicated file against an array of bytes",
-    folders: ["verify/database"],
+    folders: ["verify/database", "test/support"],
     load: async () => (await import("../database/pages/search.js")).search,
-    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-20"], nightly: [newSeeds(1000)] },
+    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
   sqlite: {
     what: "named commands and createDatabase against plain SQLite",

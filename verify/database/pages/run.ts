@@ -20,6 +20,7 @@ import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
 import { type Dice, streamOf } from "../../dice.js";
 import { trace } from "../../search/current-run.js";
+import { drawShape, SHAPE_SITUATIONS } from "../cluster-shape.js";
 import { FAULT_SITUATIONS, Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import {
   checkLog,
@@ -34,6 +35,7 @@ import { tinySizes } from "../tiny-sizes.js";
 import { assertSame, editAtRandom } from "./edits.js";
 
 export const PAGE_SITUATIONS = [
+  ...SHAPE_SITUATIONS,
   ...FAULT_SITUATIONS,
   ...MACHINE_SITUATIONS,
   "the outcome of a commit is unknown",
@@ -55,31 +57,44 @@ export class PagesRun {
   readonly #dice: Dice;
   readonly #world: PageCluster;
   readonly #faults: Faults;
+  /** Even after an import, a new member has the empty file until it has caught up. */
   readonly #contents = new Map<StateId, Uint8Array>([[FIRST_ID, new Uint8Array(0)]]);
+  readonly #firstContent: Uint8Array;
   readonly #outcomes = new Map<StateId, Outcome["kind"]>();
   #isOver = false;
 
   constructor(seed: number) {
     this.#dice = streamOf(seed, "workload");
     const onStart = (life: PageLife): void => watchMachine(this.#world, life, this.#reach);
+    const shape = drawShape(this.#dice.fork("shape"), () => ({ bytes: this.#drawFile() }), this.#reach);
+    this.#firstContent = shape.imported?.bytes ?? new Uint8Array(0);
     this.#world = new PageCluster({
+      ...shape,
       seed,
-      sizes: tinySizes(this.#dice),
+      sizes: tinySizes(this.#dice.fork("sizes")),
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       onStart,
     });
-    this.#faults = new Faults(this.#world, this.#dice, this.#reach);
+    this.#faults = new Faults(this.#world, this.#dice.fork("faults"), this.#reach);
   }
 
   run(): Promise<void> {
     const write: Act = (life) => this.#write(life);
     const read: Act = (life) => this.#read(life);
     const acts = [write, write, read, read, read, (life: PageLife) => this.#backUp(life)];
-    return this.#world.run(async () => {
+    const work = async (): Promise<void> => {
+      this.#contents.set(this.#world.firstId, this.#firstContent);
       this.#useScratchFile();
       await Promise.all([this.#disturb(), ...acts.map((act) => this.#repeat(act))]);
       await this.#checkAtRest();
-    });
+    };
+    return this.#world.run(work, () => this.#faults.whileForming());
+  }
+
+  /** An import sets two bytes of SQLite's header to 1, so the file has that value there already. */
+  #drawFile(): Uint8Array {
+    const length = 512 * (1 + this.#dice.below(80));
+    return Uint8Array.from({ length }, () => this.#dice.below(256)).fill(1, 18, 20);
   }
 
   #useScratchFile(): void {
@@ -231,7 +246,7 @@ export class PagesRun {
     while (outcome === null) outcome = await this.#write(this.#dice.pick(world.serving));
     assert.equal(outcome.kind, "applied", `recovers: a lone writer's outcome is ${outcome.kind}`);
     await untilMended(world, this.#reach);
-    const states = checkLog(world.log, this.#reach);
+    const states = checkLog(world, this.#reach);
     for (const [id, kind] of this.#outcomes)
       if (kind !== "unknown")
         assert.equal(states.includes(id), kind === "applied", `tellsOutcome: ${id} was called ${kind}`);

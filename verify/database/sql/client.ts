@@ -49,7 +49,7 @@ export class Client {
       exclusive: () => this.#exclusively(server),
     };
     await acts[
-      dice.weighted({
+      dice.chooseWeighted("act", {
         stream: 8,
         lasting: 5,
         batch: statements.areSmall ? 20 : 4,

@@ -2,7 +2,7 @@
 // suggest where each transaction belongs. That order must respect real time, and in it native SQLite, with one
 // connection for each stream, must give every result that a client has seen.
 import assert from "node:assert/strict";
-import { FIRST_ID, type StateId } from "../../../src/database/pages/blocks.js";
+import type { StateId } from "../../../src/database/pages/blocks.js";
 import type { CommitEntry } from "../../../src/database/pages/changes/entry.js";
 import type { Task, TaskResult } from "../../../src/database/threads/messages.js";
 import type { Executed } from "../../../test/support/page-cluster.js";
@@ -96,10 +96,10 @@ export class History {
     this.#latest.get(client)?.sightings.push({ base, draft, result, order: this.#sightings });
   }
 
-  /** Call this once, when all clients have ended. It leaves the final state in a new file at `path`. */
-  check(path: string): void {
+  /** Call this once, when all clients have ended. It takes the file at `path` from the first state to the final one. */
+  check(path: string, firstId: StateId): void {
     const commits = this.commitsUntil();
-    const states = [FIRST_ID, ...commits.map(({ id }) => id)];
+    const states = [firstId, ...commits.map(({ id }) => id)];
     const placed = this.#transactions.flatMap((each) => place(each, states) ?? []);
     placed.sort((a, b) => a.sighting.order - b.sighting.order);
     const observer = this.#connectionOf(this, path);

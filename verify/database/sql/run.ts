@@ -19,7 +19,6 @@ import { NativeConnection } from "./native.js";
 import { readRecently } from "./recent-reader.js";
 import { serveBesideSickReplica } from "./sick-replica.js";
 import type { Stage } from "./stage.js";
-import { WATCHED_VIEW } from "./watchers.js";
 
 const CLIENTS = 5;
 const FAULTS = 4;
@@ -31,29 +30,43 @@ export async function run(stage: Stage): Promise<void> {
 }
 
 function serveClients(stage: Stage): Promise<void> {
-  const { world, servers, statements, reach } = stage;
+  const { world, servers, faults, reach } = stage;
   const clients = Array.from({ length: CLIENTS }, (_, number) => new Client(stage, number));
   const actOnce = (): Promise<unknown> => Promise.all(clients.map((client) => actSomewhere(stage, client)));
-  return world.run(async () => {
-    const first = statementsIn(`${statements.firstScript()}; ${WATCHED_VIEW}`);
-    assert.ok(await clients[0]!.batch(servers.get(1)!.client, first, true));
+  const commit = async (script: string): Promise<void> =>
+    assert.ok(await clients[0]!.batch(servers.get(world.holders[0]!)!.client, statementsIn(script), true));
+  const work = async (): Promise<void> => {
+    if (stage.importedFile === undefined) await commit(stage.firstScript);
     stage.watchers.begin();
     await actOnce();
     await disturbed(stage, clients);
     await untilMended(world, reach);
-    if (stage.dice.chance(0.3)) await leaveBehind(stage, clients[0]!);
+    if (stage.dice.decide("leavesOneBehind", 0.3)) await leaveBehind(stage, clients[0]!);
     await untilQuestionsExpire(stage);
     await serveBesideSickReplica(stage, clients);
     await untilMended(world, reach);
     await untilQuestionsExpire(stage);
     stage.isCalm = true;
+    await askWitness(stage);
     await writeForWatchers(stage, clients[0]!);
     await actOnce();
     // What a replica no longer needs goes with its next save.
-    assert.ok(await clients[0]!.batch(servers.get(1)!.client, statementsIn("CREATE TABLE last (a)"), true));
+    await commit("CREATE TABLE last (a)");
     await untilMended(world, reach);
     judge(stage);
-  });
+  };
+  return world.run(work, () => faults.whileForming());
+}
+
+/** A program that runs on a witness too gets an error that invites no retry. */
+async function askWitness({ world, servers }: Stage): Promise<void> {
+  for (const id of world.ids.filter((each) => world.life(each).isWitness))
+    for (const sql of ["SELECT * FROM bulk", "DELETE FROM bulk"])
+      await assert.rejects(
+        servers.get(id)!.client.rows(sql),
+        { code: "SQLITE_AUTH" },
+        `witnessRefuses: ${sql}`,
+      );
 }
 
 /** A question about the lock may have got lost, and is asked again only when it expires. */
@@ -62,9 +75,9 @@ function untilQuestionsExpire({ world }: Stage): Promise<void> {
 }
 
 /** One replica learns of the last commits only from a snapshot. */
-async function leaveBehind({ world, servers, reach }: Stage, client: Client): Promise<void> {
-  const leader = world.leader || 1;
-  const behind = (leader % world.ids.length) + 1;
+async function leaveBehind({ world, servers, watchers, reach }: Stage, client: Client): Promise<void> {
+  const leader = world.leader || world.holders[0]!;
+  const behind = world.holders.find((id) => id !== leader)!;
   world.isolate(behind);
   for (const letter of "xyz") {
     const sql = `REPLACE INTO bulk SELECT i, printf('%.*c', 5000, '${letter}') FROM ${numbers(8)}`;
@@ -78,6 +91,8 @@ async function leaveBehind({ world, servers, reach }: Stage, client: Client): Pr
   }
   world.heal();
   await untilMended(world, reach);
+  // A later commit would wake a watch that has missed the snapshot.
+  await watchers.check();
 }
 
 /** Few commits at a time, because a later one would hide that a watch has missed an earlier one. */
@@ -88,7 +103,7 @@ async function writeForWatchers(
   await watchers.check();
   for (let round = 0; round < 4; round += 1) {
     for (let i = 0; i < 3; i += 1)
-      await client.batch(servers.get(dice.pick(world.ids))!.client, [statements.write()], true);
+      await client.batch(servers.get(dice.pick(world.holders))!.client, [statements.write()], true);
     await watchers.check();
   }
 }
@@ -109,11 +124,13 @@ async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void
     for (let i = 0; i < FAULTS; i += 1) {
       await world.sleep(dice.below(300));
       if (dice.chance(0.3) && injects("workers die, and the lock is lost")) await harass(stage);
-      await (stage.statements.areSmall && dice.chance(0.4) ? faults.delayCommits() : faults.some());
+      await (stage.statements.areSmall && dice.decide("delaysCommits", 0.4)
+        ? faults.delayCommits()
+        : faults.some());
     }
     isOver = true;
   };
-  const readers = stage.maxAgeMs > 0 ? world.ids.map((id) => readRecently(stage, id, () => isOver)) : [];
+  const readers = stage.maxAgeMs > 0 ? world.holders.map((id) => readRecently(stage, id, () => isOver)) : [];
   await Promise.all([disturb(), ...readers, ...clients.map(work)]);
 }
 
@@ -137,9 +154,9 @@ async function harass({ dice, world, servers }: Stage): Promise<void> {
   }
 }
 
-function judge({ world, history, finalReads, reach }: Stage): void {
+function judge({ world, history, finalReads, importedFile, reach }: Stage): void {
   finalReads.check(world.log);
-  checkLog(world.log, reach);
+  checkLog(world, reach);
   if (
     world.log.some(({ entry, isApplied }) => entry.kind === "commit" && entry.tables === null && !isApplied)
   )
@@ -148,7 +165,8 @@ function judge({ world, history, finalReads, reach }: Stage): void {
   if (new Set(commits.map(({ entry }) => entry.id)).size < commits.length)
     reach("an entry overtakes its base, and is proposed again");
   const folder = scratchFolder();
-  history.check(join(folder, "native"));
+  if (importedFile !== undefined) writeFileSync(join(folder, "native"), importedFile);
+  history.check(join(folder, "native"), world.firstId);
   const expected = intactContent(join(folder, "native"));
   for (const life of world.serving) {
     const path = join(folder, `replica-${life.id}`);

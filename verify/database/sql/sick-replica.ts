@@ -78,8 +78,8 @@ async function duringMigration(stage: Stage, id: number, work: () => Promise<voi
 /** All replicas must be well. Each gets one of the clients. */
 export async function serveBesideSickReplica(stage: Stage, clients: readonly Client[]): Promise<void> {
   const { world, dice, servers } = stage;
-  const id = dice.pick(world.ids);
-  const fault = dice.pick(LASTING_FAULTS);
+  const id = dice.pick(world.holders);
+  const fault = dice.choose("lastingFault", LASTING_FAULTS);
   if (!injects(`${fault}, on replica ${id}`)) return;
   let isOver = false;
   let writes = 0;
@@ -87,7 +87,7 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
     writes += 1;
     const body = `printf('%.*c', 3000, char(${65 + (writes % 26)}))`;
     const sql = `REPLACE INTO bulk SELECT i, ${body} FROM ${numbers(1 + dice.below(3))}`;
-    return clients[on]!.batch(servers.get(on)!.client, statementsIn(sql), true);
+    return clients[world.ids.indexOf(on)]!.batch(servers.get(on)!.client, statementsIn(sql), true);
   };
   const keepWriting = async (): Promise<void> => {
     for (; !isOver; await world.sleep(200)) await write(id);
@@ -97,7 +97,7 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
     durationMs: DURATION_MS,
     maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
     ...(fault === "a link stays thin" && THIN_LINK),
-    callers: world.ids.filter((each) => each !== id).map((healthy) => () => write(healthy)),
+    callers: world.holders.filter((each) => each !== id).map((healthy) => () => write(healthy)),
     now: () => world.time.now(),
     sleep: (ms) => world.sleep(ms),
   }).then(() => {

@@ -1,6 +1,7 @@
 // What a campaign of the search `database` must come across, or it has not tried what it claims to.
 
 import { ARCHIVE_SITUATIONS } from "../../archive/situations.js";
+import { SHAPE_SITUATIONS } from "../cluster-shape.js";
 import { FAULT_SITUATIONS } from "../faults.js";
 import { MACHINE_SITUATIONS } from "../machine-checks.js";
 
@@ -14,6 +15,7 @@ export const LASTING_FAULTS = [
 
 export const SQL_SITUATIONS = [
   ...LASTING_FAULTS,
+  ...SHAPE_SITUATIONS,
   ...FAULT_SITUATIONS,
   ...MACHINE_SITUATIONS,
   ...ARCHIVE_SITUATIONS,

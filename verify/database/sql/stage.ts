@@ -1,7 +1,6 @@
 // The replicas of a run with the shipped sessions and engine, and what its clients share.
 
 import assert from "node:assert/strict";
-import { Random } from "../../../src/base/random.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
 import type { StateId } from "../../../src/database/pages/blocks.js";
 import type { Context } from "../../../src/database/sessions/context.js";
@@ -16,14 +15,16 @@ import { PageCluster, type PageLife } from "../../../test/support/page-cluster.j
 import { ArchiveCheck } from "../../archive/archive-check.js";
 import { archiveTo } from "../../archive/cluster.js";
 import { type Dice, streamOf } from "../../dice.js";
+import { drawShape } from "../cluster-shape.js";
 import { Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import { watchMachine } from "../machine-checks.js";
 import { tinySizes } from "../tiny-sizes.js";
 import { FinalReads } from "./final-reads.js";
 import { History } from "./history.js";
+import { drawImportedFile } from "./imported-file.js";
 import { type Situation, SQL_SITUATIONS } from "./situations.js";
 import { Statements } from "./statements.js";
-import { Watchers } from "./watchers.js";
+import { WATCHED_VIEW, Watchers } from "./watchers.js";
 
 /** The code of a call whose process has ended. */
 export const CRASHED = "CRASHED";
@@ -64,6 +65,9 @@ export class Stage {
   readonly archive: ArchiveCheck;
   readonly history: History;
   readonly statements: Statements;
+  /** Creates the tables, in the cluster or in the file that it imports. */
+  readonly firstScript: string;
+  readonly importedFile: Uint8Array | undefined;
   readonly watchers: Watchers = new Watchers(this);
   readonly finalReads = new FinalReads();
   /** Of the drafts that are on top of a commit in flight. */
@@ -80,18 +84,26 @@ export class Stage {
     this.dice = streamOf(seed, "workload");
     this.archive = new ArchiveCheck(seed);
     const onStart = (life: PageLife): void => void this.servers.set(life.id, this.#assemble(life));
+    this.statements = new Statements(this.dice.fork("statements"));
+    this.firstScript = `${this.statements.firstScript()}; ${WATCHED_VIEW}`;
+    const shape = drawShape(
+      this.dice.fork("shape"),
+      () => drawImportedFile(this.dice.fork("import"), this.firstScript),
+      this.reach,
+    );
+    this.importedFile = shape.imported?.bytes;
     this.world = new PageCluster({
+      ...shape,
       seed,
-      sizes: tinySizes(this.dice),
+      sizes: tinySizes(this.dice.fork("sizes")),
       requestTimeoutMs: REQUEST_TIMEOUT_MS,
       archivesLog: this.archive.isOn,
       onStart,
     });
-    this.faults = new Faults(this.world, this.dice, this.reach);
+    this.faults = new Faults(this.world, this.dice.fork("faults"), this.reach);
     this.hasMigrators = this.dice.chance(0.5);
-    this.maxAgeMs = this.dice.pick([0, 0, 100, 1000]);
+    this.maxAgeMs = this.dice.choose("maxAgeMs", [0, 0, 100, 1000]);
     this.history = new History(this.world.log, () => this.world.time.now() - this.maxAgeMs);
-    this.statements = new Statements(this.dice);
   }
 
   /** Throws unless a fault explains that `sql` has failed like this. */
@@ -106,7 +118,8 @@ export class Stage {
   }
 
   #assemble(life: PageLife): Server {
-    const { dice, world } = this;
+    const { world } = this;
+    const dice = this.dice.fork(`threads ${life.id}`);
     const { replica, pages } = life;
     watchMachine(world, life, this.reach);
     const { store, past, plan, isOn } = this.archive;
@@ -114,7 +127,7 @@ export class Stage {
     if (isOn) archiveTo(store, past, replica, plan);
     const threads = new SimulatedThreads({
       clock: replica.clock,
-      random: new Random(dice.below(2 ** 32)),
+      random: dice.fork("engine"),
       pages,
       sizes: world.sizes,
       delayMs: () => dice.next() * (dice.chance(0.1) ? 20 : 0.5),
@@ -134,7 +147,7 @@ export class Stage {
     const clientOf = (service: Pick<HranaService, "answer">): TestClient =>
       new TestClient((path, body, gone) => whileAlive(life, () => service.answer("POST", path, body, gone)));
     const client = clientOf(new HranaService(sessions.backend("program"), LIMITS));
-    this.watchers.addTo(life, sessions.context, client);
+    if (!life.isWitness) this.watchers.addTo(life, sessions.context, client);
     return {
       client,
       context: sessions.context,

@@ -33,7 +33,7 @@ export class Statements {
 
   constructor(dice: Dice) {
     this.#dice = dice;
-    this.areSmall = dice.chance(0.4);
+    this.areSmall = dice.decide("hasSmallStatements", 0.4);
     // With REPLACE beside foreign keys, SQLite itself can corrupt an index. The table `bulk` has REPLACE without them.
     do this.schema = new Schema(dice);
     while (this.schema.replaces);

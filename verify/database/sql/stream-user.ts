@@ -66,7 +66,14 @@ export class StreamUser {
     for (let left = 1 + dice.below(10); left > 0 && !this.#isInDoubt; left -= 1) {
       if (this.#hasMetFault) this.#stage.reach("a stream goes on after a fault");
       await acts[
-        dice.weighted({ single: 10, upkeep: 2, inert: 1, writing: 4, reading: 2, rebuild: isLasting ? 1 : 0 })
+        dice.chooseWeighted("streamAct", {
+          single: 10,
+          upkeep: 2,
+          inert: 1,
+          writing: 4,
+          reading: 2,
+          rebuild: isLasting ? 1 : 0,
+        })
       ]();
       // It goes on without the temporary table that it may have lost, so native SQLite must too.
       if (isLasting && this.#usesTemporary && this.#hasMetFault) await this.#dropTemporary();
@@ -106,7 +113,7 @@ export class StreamUser {
     for (const name of [table, spare]) if (!(await step(`CREATE TABLE IF NOT EXISTS ${name} (a, b)`))) return;
     const copied = await step(`INSERT INTO ${spare} SELECT * FROM ${table}`);
     if (copied === undefined) return;
-    if (!isCalm && dice.chance(0.3)) await world.sleep(2 * REBUILD_PAUSE_MS);
+    if (!isCalm && dice.decide("pausesInRebuild", 0.3)) await world.sleep(2 * REBUILD_PAUSE_MS);
     const dropped = await step(`DROP TABLE ${table}`);
     if (dropped === undefined) return;
     assert.ok(

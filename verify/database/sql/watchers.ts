@@ -51,7 +51,9 @@ export class Watchers {
     const start = (): Promise<void> => {
       const ofSchema = dice.pick(statements.schema.tables).name;
       // Triggers write `log`, and `boxes` is a virtual table.
-      const table = dice.pick(["sizes", "bulk", "bulk", "boxes", "log", ofSchema]);
+      const table = dice.decide("watchesBulk", 1 / 3)
+        ? "bulk"
+        : dice.pick(["sizes", "boxes", "log", ofSchema]);
       const sql = `SELECT * FROM ${table === "bulk" ? "sizes" : table}`;
       const read = (): Promise<unknown> =>
         client.rows(sql).then((rows) => rows.map(String).sort(), missingTable);

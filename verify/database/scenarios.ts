@@ -1,0 +1,34 @@
+// The scenarios of the searches `pages` and `database`.
+import type { Scenarios } from "../scenario.js";
+
+const OF_BOTH: Scenarios = {
+  "changing-members": { fault: ["replace", "resize", "crash"] },
+  "witness-and-import": { hasWitness: true, importsFile: true },
+  "lost-commits": { fault: "loseCommit" },
+};
+
+export const PAGE_SCENARIOS: Scenarios = {
+  ...OF_BOTH,
+  "damaged-blocks": {
+    fault: "damage",
+    damagesPages: true,
+    damage: ["flip", "zeros", "misplace"],
+    restartsDamaged: false,
+    hasWitness: false,
+  },
+  "full-disks": { fault: ["fill", "refuse"] },
+};
+
+export const SQL_SCENARIOS: Scenarios = {
+  ...OF_BOTH,
+  "commits-in-flight": {
+    hasSmallStatements: true,
+    delaysCommits: true,
+    maxAgeMs: 0,
+    hasWitness: false,
+    act: ["batch", "stream"],
+  },
+  "full-disk-beside-witness": { hasWitness: true, lastingFault: "a disk stays full" },
+  "slow-rebuilds": { act: ["lasting", "batch"], streamAct: ["rebuild", "single"], pausesInRebuild: true },
+  "watch-left-behind": { leavesOneBehind: true, hasWitness: false, watchesBulk: true, act: "script" },
+};
