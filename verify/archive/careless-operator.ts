@@ -7,6 +7,7 @@ import { Readable } from "node:stream";
 import { crc32 } from "../../src/base/crc32.js";
 import { sleep } from "../../src/base/wait.js";
 import { NotLeading } from "../../src/library/machine/machine.js";
+import type { Chain } from "../../src/library/node/backup/archive/chains.js";
 import type { BackupPlan } from "../../src/library/node/backup/plan.js";
 import { withArchiveRoute } from "../../src/library/node/rewind/archive-route.js";
 import { withBackupStream } from "../../src/library/node/rewind/backup-stream.js";
@@ -44,8 +45,8 @@ export async function operateCarelessly(
     subject,
     store: new SimStore(dice),
     plan: drawPlan(dice, [6000, 20_000, 60_000]),
-    size: dice.pick([1, 3]),
-    mostHeldBytes: dice.pick([0, AMPLE_BYTES, AMPLE_BYTES]),
+    size: dice.choose("archivingReplicas", [1, 3]),
+    mostHeldBytes: dice.decide("holdsNoLog", 1 / 3) ? 0 : AMPLE_BYTES,
     machines: [],
     tell: (text) => trace?.(`${time.now().toFixed(1).padStart(9)} archive: ${text}`),
     fail: (error) => time.endWaits(() => error as Error),
@@ -63,7 +64,7 @@ export function drawPlan(dice: Dice, intervals: readonly number[]): BackupPlan {
   return {
     directory: "backups",
     intervalMs: dice.pick(intervals),
-    keep: dice.pick([1, 2, 9]),
+    keep: dice.choose("keptBackups", [1, 2, 9]),
     logEveryMs: 1000,
     pieceBytes: dice.pick([2000, 20_000, 1 << 20]),
   };
@@ -87,8 +88,13 @@ class Story {
     for (let faults = 1 + dice.below(2); faults > 0; faults -= 1) await this.#disturb(first);
     const latest = await this.#untilArchived(first);
     // A lone replica installs no snapshot, so its log has all that it has held back.
-    if (size === 1 && mostHeldBytes === AMPLE_BYTES && plan.keep > 2)
-      assert.equal(spansOf(await archiveOf(store.files)).length, 1, "holdsLog: the archive has a gap");
+    if (size === 1 && mostHeldBytes === AMPLE_BYTES && plan.keep > 2) {
+      // A chain has not begun while its first piece is not stored intact, and a crash then leaves only its backup.
+      const hasBegun = ({ start, end }: Chain): boolean =>
+        start !== end || !store.files.get(start.name)!.isDamaged;
+      const spans = spansOf(await archiveOf(store.files)).filter(({ chains }) => chains.some(hasBegun));
+      assert.equal(spans.length, 1, "holdsLog: the archive has a gap");
+    }
     await inNoTime(time, this.#rewindDirectory(first));
     await this.#untilArchived(await this.#actCarelessly(first, latest));
     await inNoTime(time, new Rewinds(subject, store, dice, true).check());
@@ -116,14 +122,22 @@ class Story {
     const { dice, store } = this.#world;
     // The first one is the most likely to have the turn.
     const id = dice.pick([1, ...cluster.ids]);
-    const fault = dice.pick(["crash", "blackout", "close", "cut", "lossy links", "outage", "outage"]);
+    const fault = dice.choose("archiveFault", [
+      "crash",
+      "blackout",
+      "close",
+      "cut",
+      "lossy links",
+      "outage",
+      "outage",
+    ]);
     if (!injects(`${fault}, at ${id}`)) return;
     if (fault === "crash" || fault === "blackout") cluster.crash(fault === "crash" ? [id] : cluster.ids);
     if (fault === "close") await cluster.close(id);
     if (fault === "cut") cluster.setLinks(id, { blocked: true });
     if (fault === "lossy links") cluster.setLinks(id, { loss: 0.2, doubling: 0.5, jitter: 30 });
     store.isDown = fault === "outage";
-    await this.#serve(cluster, dice.pick([500, 8000]));
+    await this.#serve(cluster, dice.choose("archiveFaultMs", [500, 8000]));
     store.isDown = false;
     cluster.setLinks(id, GOOD_WIRE);
     await cluster.start();
@@ -133,7 +147,7 @@ class Story {
   /** Resolves with the cluster that remains. */
   async #actCarelessly(first: ArchivingCluster, latest: RewoundState): Promise<ArchivingCluster> {
     const { dice, store, tell } = this.#world;
-    const act = dice.pick(["restore", "clone", "clone elsewhere", "go back", "delete"]);
+    const act = dice.choose("carelessAct", ["restore", "clone", "clone elsewhere", "go back", "delete"]);
     tell(`* the operator's act: ${act}`);
     if (act === "delete") {
       store.files.delete(dice.pick([...store.files.keys()].slice(-12)));

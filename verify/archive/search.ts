@@ -33,6 +33,16 @@ const SUBJECT: Subject = {
 
 export const search: Search = {
   situations: ARCHIVE_SITUATIONS,
+  scenarios: {
+    "long-outage": {
+      archivingReplicas: 1,
+      holdsNoLog: false,
+      keptBackups: 9,
+      archiveFault: "outage",
+      archiveFaultMs: 8000,
+    },
+    "two-histories": { carelessAct: ["clone", "go back"], keptBackups: 9 },
+  },
   fullCampaign: 200,
   run: async (seed) => ({ failure: null, reached: await operateCarelessly(seed, SUBJECT, COMMANDS) }),
 };

@@ -17,6 +17,7 @@ import type { ArchiveSituation } from "./situations.js";
 export interface StoredFile {
   readonly bytes: Uint8Array;
   readonly writer: Past;
+  readonly isDamaged?: boolean;
 }
 
 /** Backups and pieces, by their names. */
@@ -83,7 +84,7 @@ export class SimStore {
       this.reached.add("another process continues a chain");
     this.#archivers.set(backup, process);
     const isDamaged = !this.files.has(name) && this.#dice.chance(this.trouble);
-    this.files.set(name, { bytes: isDamaged ? bytes.subarray(0, -1) : bytes, writer });
+    this.files.set(name, { bytes: isDamaged ? bytes.subarray(0, -1) : bytes, writer, isDamaged });
   }
 
   #deletePiece(name: string, by: Past): void {
