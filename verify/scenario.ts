@@ -27,18 +27,22 @@ export function scenarioNamed(scenarios: Scenarios, name: string): Scenario {
   return scenarios[name]!;
 }
 
-/** `fixed` collects the choices that the scenario has decided. */
+export function currentScenario(): Scenario {
+  return current?.scenario ?? {};
+}
+
+/** A thread has one run at a time. `fixed` collects the choices that the scenario has decided. */
 export async function inScenario<Result>(
   scenario: Scenario,
   run: () => Result | Promise<Result>,
-  fixed = new Set<string>(),
+  fixed = current?.fixed ?? new Set<string>(),
 ): Promise<Result> {
-  assert(current === null, "a thread has one scenario at a time");
+  const outer = current;
   current = { scenario, fixed };
   try {
     return await run();
   } finally {
-    current = null;
+    current = outer;
   }
 }
 

@@ -22,7 +22,7 @@ export class World {
   constructor(seed: number) {
     this.log = new RunLog();
     this.dice = new Dice(seed);
-    const drawn = drawSettings(this.dice);
+    const drawn = drawSettings(this.dice.fork("settings"));
     // Clients have a fixed list of endpoints, so members keep their addresses.
     const settings: Settings = {
       ...drawn,
@@ -34,7 +34,7 @@ export class World {
     };
     this.log.tell("-", JSON.stringify(settings));
     this.truth = new Truth(this.log, settings);
-    this.site = new Site(this.log, this.dice, settings, {
+    this.site = new Site(this.log, this.dice.fork("site"), settings, {
       follow: (name, store) => this.truth.follow(name, store),
       backupDirectory: () => {
         throw new Error("this cluster saves no backups");

@@ -10,7 +10,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "out.sendAfterSync([from], part)",
     replace: "out.send([from], part)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "persistBeforeSend" },
   },
   {
     name: "M2",
@@ -18,7 +18,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "out.sendAfterSync([from], { kind",
     replace: "out.send([from], { kind",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "persistBeforeSend" },
   },
   {
     name: "M7",
@@ -26,7 +26,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor.ts",
     find: "if (range.to < Math.max(from, first) || range.from > to)",
     replace: "if (range.from > 0)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: ["voidsOnlyVoid", "persistBeforeSend"] },
   },
   {
     name: "M12",
@@ -34,7 +34,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor-rules.ts",
     find: "return ballot !== NO_BALLOT && ballot >= promised;",
     replace: "return ballot !== NO_BALLOT;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "promiseMonotonic" },
   },
   {
     name: "M18",
@@ -49,7 +49,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
         replace: "if (vote.slot <= upTo)",
       },
     ],
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "learnsOnlyChosen" },
   },
   {
     name: "M19",
@@ -57,7 +57,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/learner.ts",
     find: "const slot = this.chosenUpTo + 1;",
     replace: "const slot = this.above.size > 2 ? Math.min(...this.above.keys()) : this.chosenUpTo + 1;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "contiguity" },
   },
   {
     name: "F1",
@@ -65,7 +65,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "if (p.learner.isChosen(slot))",
     replace: "if (false)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "chosenSlotsAreLeft" },
   },
   {
     name: "F2",
@@ -73,7 +73,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/learning.ts",
     find: "stopLeading(p, now, true);",
     replace: "p.proposer.remove(proposal);",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "F4",
@@ -88,7 +88,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
         replace: '=== "leading"',
       },
     ],
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "leaderHoldsBallot" },
   },
   {
     name: "F20",
@@ -96,7 +96,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: FOLLOWING,
     find: "const upTo = p.contiguousAt(m.ballot);",
     replace: "const upTo = m.firstSlot + m.values.length - 1;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "persistBeforeSend" },
   },
   {
     name: "F30",
@@ -113,6 +113,6 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
           "if (p.learner.isChosen(slot) || p.acceptor.votes.get(slot)?.ballot === m.ballot)\n            slots.push(slot);",
       },
     ],
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "progress" },
   },
 ];

@@ -50,7 +50,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/backup/archive/chain-writer.ts`,
     find: "await log.hasPassed(end)",
     replace: "end.slot <= log.end.slot",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", scenario: "two-histories", check: "" },
   },
   {
     name: "archive cleans needed",
@@ -66,7 +66,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/replica/state/executed-log.ts`,
     find: "slot <= this.#heldAfter ||",
     replace: "true ||",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", scenario: "long-outage", check: "" },
   },
   {
     name: "archive early time",
@@ -90,6 +90,6 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/rewind/archive-route.ts`,
     find: "other !== stop.chain &&",
     replace: "false &&",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", scenario: "two-histories", check: "" },
   },
 ];

@@ -12,7 +12,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: CALLS,
     find: "{ ...metadata, ...write?.metadata }",
     replace: "metadata",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "exactlyOnce" },
   },
   {
     name: "client new session",
@@ -20,7 +20,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (write.isCutOff)",
     replace: "if (write.isCutOff && !(error instanceof SessionClosed))",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "toldTheTruth" },
   },
   {
     name: "client certain",
@@ -28,7 +28,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (write.isCutOff)",
     replace: "if (write.isCutOff && !(error instanceof Unavailable))",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "toldTheTruth" },
   },
   {
     name: "client deadline",
@@ -36,7 +36,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: CALLS,
     find: "Math.min(attemptMs, leftMs)",
     replace: "attemptMs",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "endsInTime" },
   },
   {
     name: "client stale read",
@@ -44,7 +44,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: "src/client/store/remote-store.ts",
     find: "{ ...request, serializable }",
     replace: "{ ...request, serializable: true }",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: ["rightErrors", "linearizable"] },
   },
   {
     name: "client watch gap",
@@ -52,7 +52,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: "src/client/store/event-queue.ts",
     find: "startRevision: this.#nextRevision,",
     replace: "startRevision: 0,",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "rightErrors" },
   },
   {
     name: "client watch login",
@@ -60,7 +60,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: "src/client/store/watch-stream.ts",
     find: "return stream.logOut();",
     replace: "return false;",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "watchLasts" },
   },
   {
     name: "client lease time",
@@ -68,7 +68,7 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: LEASES,
     find: "clock.at(this.#endsAt,",
     replace: "clock.at(this.#endsAt + ttlMs,",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "leaseKept" },
   },
   {
     name: "client spares",
@@ -76,6 +76,6 @@ export const CLIENT_MUTANTS: readonly Mutant[] = [
     file: "src/client/connection/connections.ts",
     find: "this.#spareTimer !== null || this.#isClosed",
     replace: "this.#spareTimer !== null",
-    caughtBy: { search: "client", check: "" },
+    caughtBy: { search: "client", check: "leavesNothing" },
   },
 ];

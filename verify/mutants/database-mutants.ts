@@ -12,7 +12,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/transaction.ts`,
     find: "!== fingerprint)",
     replace: "=== null)",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "seesOneState" },
   },
   {
     name: "database reads not rerun",
@@ -20,7 +20,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/transaction.ts`,
     find: "isSameState ? this.#logged : this.#all",
     replace: "this.#logged",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "seesOneState" },
   },
   {
     name: "database trial in digest",
@@ -28,7 +28,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "sum: rows.state.sum,",
     replace: "get sum() { return rows.state.sum; },",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "after the command" },
   },
   {
     name: "database trial in schema",
@@ -36,7 +36,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "if (this.#schemaChanges > schemaChanges)",
     replace: "if (false)",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "after the command" },
   },
   {
     name: "database trial in rowid",
@@ -61,7 +61,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/batch.ts`,
     find: "state.endTrial();",
     replace: "",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", scenario: "reads-beside-transactions", check: "" },
   },
   {
     name: "database stale begin",
@@ -77,7 +77,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${WRITERS}/write-gate.ts`,
     find: "mark > this.#freshMark",
     replace: "false",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", scenario: "deposed-holders", check: "" },
   },
   {
     name: "database stale failure",
@@ -85,7 +85,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/writers.ts`,
     find: "async #isLatest(base) {",
     replace: "async #isLatest(base) { return true;",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", scenario: "deposed-holders", check: "" },
   },
   {
     name: "database commit twice",
@@ -141,7 +141,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: "src/sqlite/shared/hrana/service.ts",
     find: ": stateIn(baton)",
     replace: ": stateIn(baton) ?? undefined",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "a lost transaction goes on" },
   },
   {
     name: "database gone client served",
@@ -149,7 +149,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/session.ts`,
     find: "this.#sessions.writers.dropGone();",
     replace: "",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "leavesQueue: it has got its turn" },
   },
   {
     name: "database reservation ignored",
@@ -157,7 +157,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${WRITERS}/lock-keeper.ts`,
     find: "owner === 0 ?",
     replace: "true ?",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "has written during exclusively()" },
   },
   {
     name: "database room not asked",
@@ -165,7 +165,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/committer.ts`,
     find: "roomBytes > 0",
     replace: "false",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "a migration is accepted without room" },
   },
   {
     name: "database dropped key unchecked",
@@ -173,7 +173,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "mayHaveDroppedKey ||",
     replace: "",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", scenario: "dropped-keys", check: "" },
   },
   {
     name: "database old violations kept",
@@ -181,7 +181,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "file.keys.forgetViolations()",
     replace: "null",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", scenario: "dropped-keys", check: "the database is closed" },
   },
   {
     name: "database half an entry",
@@ -189,6 +189,6 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "if (difference === null)",
     replace: "if (true)",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "no such table: marks" },
   },
 ];

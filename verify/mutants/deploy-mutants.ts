@@ -10,7 +10,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/digesting.ts",
     find: "if (slot <= this.#lastSlot || !this.#isComparable)",
     replace: "if (true)",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "comparesSoon" },
   },
   {
     name: "C2 unchecked",
@@ -18,7 +18,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/startup/replay.ts",
     find: "if (await executor.differsFrom(before, pause))",
     replace: "if (false)",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "keepsThePast" },
   },
   {
     name: "C2 behind",
@@ -26,7 +26,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/health/known-past.ts",
     find: "if (slot > this.#missedUpTo)",
     replace: "if (true)",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "keepsThePast" },
   },
   {
     name: "C2 saved",
@@ -34,7 +34,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/committer.ts",
     find: "if (!isWell || this.#isSuspended ||",
     replace: "if (!isWell ||",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "keepsThePast" },
   },
   {
     name: "C3 old digests",
@@ -42,7 +42,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/diverging.ts",
     find: "p.digests.forgetAll();",
     replace: "",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "differs from another one again" },
   },
   {
     name: "T1 own clock",
@@ -50,7 +50,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: CLOCK,
     find: "return wall + this.#correctionMs;",
     replace: "return wall;",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "keepsTime" },
   },
   {
     name: "T1 later",
@@ -58,7 +58,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: CLOCK,
     find: "clocks[Math.floor((clocks.length - 1) / 2)]",
     replace: "clocks[Math.floor(clocks.length / 2)]",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "keepsTime" },
   },
   {
     name: "T1 unconfirmed",
@@ -66,6 +66,6 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/time/timekeeper.ts",
     find: "return this.#clock.isKnown && !this.#hasTimeOfBadBackup;",
     replace: "return !this.#hasTimeOfBadBackup;",
-    caughtBy: { search: "deploys", check: "" },
+    caughtBy: { search: "deploys", check: "keepsTime" },
   },
 ];

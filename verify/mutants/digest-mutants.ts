@@ -9,7 +9,7 @@ export const DIGEST_MUTANTS: readonly Mutant[] = [
     find: "onVoices(p, m.digests, now, out);",
     replace:
       "const told = m.digests.filter((d) => d.replica === from); for (const replica of p.others) onVoices(p, told.map((d) => ({ ...d, replica })), now, out);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "rotting-states", check: "fencesTheWrong" },
   },
   {
     name: "F14 two",
@@ -17,7 +17,7 @@ export const DIGEST_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/digests.ts",
     find: "const majority = Math.floor(voters.length / 2) + 1;",
     replace: "const majority = 2;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "rotting-states", check: "fencesTheWrong" },
   },
   {
     name: "F14 source",
@@ -25,6 +25,6 @@ export const DIGEST_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/health/divergence.ts",
     find: "const members = this.#fence?.members ?? [];\n        const { replica }",
     replace: "const members = [];\n        const { replica }",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "rotting-states", check: "asksTheWrong" },
   },
 ];

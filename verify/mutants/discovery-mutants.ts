@@ -15,7 +15,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: FOUNDING,
     find: "if (silence !== null)",
     replace: "if (false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "survivor-is-down", check: "oneCluster" },
   },
   {
     name: "G5 majority",
@@ -23,7 +23,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: FOUNDING,
     find: "if (all.length < size)",
     replace: "if (2 * all.length <= size)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "keepsSize" },
   },
   {
     name: "G5 forgets",
@@ -31,7 +31,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: CLIENT,
     find: "if (running.length > 0)",
     replace: "if (false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "survivor-disappears", check: "oneCluster" },
   },
   {
     name: "G6 alone",
@@ -39,7 +39,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: FOUNDING,
     find: 'if (those("missing").length > 0)',
     replace: "if (false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { tests: "src/library/replica/discovery/founding.test.ts" },
   },
   {
     name: "G6 lost",
@@ -47,7 +47,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: FOUNDING,
     find: "if (card === undefined && cards.some((one) => one.name === name))",
     replace: "if (false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { tests: "src/library/replica/discovery/founding.test.ts" },
   },
   {
     name: "G6 forgotten",
@@ -55,7 +55,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/startup/identify.ts",
     find: "return directory;",
     replace: "return { ...directory, identity: { ...directory.identity, genesisCrc: 0 } };",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "faults-while-forming", check: "keepsPledge" },
   },
   {
     name: "G7 address",
@@ -63,7 +63,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: GOALS,
     find: "staying.filter((member) => member.name === name)",
     replace: "staying.filter((member) => member.name === name || member.address === address)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "addresses-change-hands", check: "staysMember" },
   },
   {
     name: "G7 added",
@@ -71,7 +71,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: GOALS,
     find: "...(old === undefined ? {} : { replaces: old.id }),",
     replace: "",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "addresses-change-hands", check: "progress" },
   },
   {
     name: "G8 moved",
@@ -79,7 +79,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: NETWORK,
     find: "this.#found.set(replica, address);",
     replace: ";",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "addresses-change-hands", check: "progress" },
   },
   {
     name: "G8 size",
@@ -87,7 +87,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: HANDOVER,
     find: "voters.length > policy.size",
     replace: "true",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "readyIsSafe" },
   },
   {
     name: "G9 absent",
@@ -95,7 +95,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: HANDOVER,
     find: "surplus <= 0 ||",
     replace: "true ||",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "rolling-replacement", check: "progress" },
   },
   {
     name: "G9 ready",
@@ -103,7 +103,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: AUTO_MEMBERSHIP,
     find: "if (!this.#isNew ||",
     replace: "if (true ||",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "rolling-replacement", check: "readyIsSafe" },
   },
   {
     name: "G9 resign",
@@ -111,7 +111,7 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: AUTO_MEMBERSHIP,
     find: "this.#announce(true)",
     replace: "this.#announce(false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "orderly-replacement", check: "progress" },
   },
   {
     name: "G10 anyone",
@@ -119,6 +119,6 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     file: NETWORK,
     find: "if (this.#trusted.get(run) === true)",
     replace: "if (true)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "neverMix" },
   },
 ];

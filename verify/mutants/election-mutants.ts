@@ -13,7 +13,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "if (!p.heartbeats.isConfirmed(round, membership, p.self))",
     replace: "if (round < 0)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "linearizableRead" },
   },
   {
     name: "R8 promise",
@@ -29,7 +29,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "needsRound(id) || !hasRecovered(p)",
     replace: "needsRound(id)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "linearizableRead" },
   },
   {
     name: "R8 pair",
@@ -84,7 +84,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
         replace: "return true;",
       },
     ],
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "linearizableRead" },
   },
   {
     name: "M33",
@@ -92,7 +92,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "reads.ride(p.heartbeats.round, slot, p.membership);",
     replace: "reads.ride(p.heartbeats.round - 4, slot, p.membership);",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "linearizableRead" },
   },
   {
     name: "M33 position",
@@ -100,7 +100,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: SERVING,
     find: "answerRead(p, request, slot, out);",
     replace: "answerRead(p, request, Math.max(0, slot - 1), out);",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "linearizableRead" },
   },
   {
     name: "M42",
@@ -108,7 +108,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "if (!election.isElectable(membership))",
     replace: "if (election.canvass === null)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
   {
     name: "M42 deaf",
@@ -123,7 +123,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
         replace: "quorumConnected: true",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
   {
     name: "M43",
@@ -131,7 +131,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/chance.ts",
     find: "return low + this.next() * (high - low);",
     replace: "return low;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "progress" },
   },
   {
     name: "F25",
@@ -139,7 +139,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "startPrepare(p, now, out, m.hadLease === true ? m.ballot : 0);",
     replace: "p.election.postpone(now, 0, 0);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
   {
     name: "F28",
@@ -147,7 +147,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: ELECTION,
     find: "if (this.linked.has(leader))",
     replace: "if (leader > 0)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
   {
     name: "E5 questions",
@@ -155,7 +155,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/engine/running.ts",
     find: "return this.#core.way;",
     replace: "return this.leader;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
   {
     name: "F33",
@@ -163,7 +163,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: ELECTION,
     find: "this.postpone(now, this.timeout / 25, this.timeout / 4);",
     replace: "this.postpone(now, this.timeout, 2 * this.timeout);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
   {
     name: "F33 fresh",
@@ -171,6 +171,6 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
     file: ELECTION,
     find: "return !this.isFresh(now, membership) && !this.hearsLeader(now);",
     replace: "return !this.hearsLeader(now);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
 ];

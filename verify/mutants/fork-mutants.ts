@@ -10,7 +10,7 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     file: FORKS,
     find: "if (Number.isFinite(first))",
     replace: "if (false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "forked-history", check: "oneHistory" },
   },
   {
     name: "G12 not saved",
@@ -18,7 +18,7 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/startup/open-directory.ts",
     find: "history: meta.history,",
     replace: "",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "forked-history", check: ["oneHistory", "archivesAgain"] },
   },
   {
     name: "G12 no landmarks",
@@ -26,7 +26,7 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/history.ts",
     find: "isLandmark = true;",
     replace: "",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { tests: "src/library/replica/state/history.test.ts" },
   },
   {
     name: "G12 witness",
@@ -34,7 +34,7 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/witness-state.ts",
     find: "noted: null, periods, roster, history",
     replace: "noted: null, periods, roster",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "progress" },
   },
   {
     name: "G12 leader behind",
@@ -42,7 +42,7 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/engine/running.ts",
     find: "if (hasValues && upTo > this.#core.chosenUpTo)",
     replace: "if (false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "progress" },
   },
   {
     name: "G12 no majority",
@@ -50,6 +50,6 @@ export const FORK_MUTANTS: readonly Mutant[] = [
     file: FORKS,
     find: "this.has(from) && this.#isMajority(majority)",
     replace: "this.has(from)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "a majority of the cluster has another history" },
   },
 ];

@@ -35,6 +35,14 @@ const OF_LINKS: readonly Mutant[] = [
     caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },
   {
+    name: "shards blocked link",
+    what: "a node stays ready while one long message blocks the link from its shard's leader",
+    file: "src/objects/shards/hub.ts",
+    find: "this.#followBlockedLinks();",
+    replace: "",
+    caughtBy: { tests: "verify/objects/readiness.search.test.ts" },
+  },
+  {
     name: "lag ready",
     what: "a replica that is far behind stays ready",
     file: "src/library/replica/health/lag.ts",

@@ -18,7 +18,7 @@ const SIMULATED: readonly Mutant[] = [
     file: "verify/sim/world/leader-lease.ts",
     find: "1 - SKEW : 1 + SKEW",
     replace: "1 - 2 * SKEW : 1 + SKEW",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 drift",
@@ -27,7 +27,7 @@ const SIMULATED: readonly Mutant[] = [
     find: "ms * (1 - drift)",
     replace: "ms",
     also: [{ file: TERMS, find: "ms * (1 + drift)", replace: "ms" }],
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 quorum",
@@ -35,7 +35,7 @@ const SIMULATED: readonly Mutant[] = [
     file: LEASE,
     find: "makesPhase2Quorum(membership, granting)",
     replace: "makesPhase2Quorum(membership, granting + 1)",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 recovery",
@@ -43,7 +43,7 @@ const SIMULATED: readonly Mutant[] = [
     file: SERVING,
     find: " && hasRecovered(p);",
     replace: ";",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 arrival",
@@ -51,7 +51,7 @@ const SIMULATED: readonly Mutant[] = [
     file: SERVING,
     find: "p.lease.add(from, m.leaseUntil)",
     replace: "p.lease.add(from, p.lease.terms ? now + p.lease.terms.ms * (1 - p.lease.terms.drift) : 0)",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 pause",
@@ -60,7 +60,7 @@ const SIMULATED: readonly Mutant[] = [
     find: "p.heartbeats.discountPause(ms);",
     replace:
       "p.heartbeats.discountPause(ms); for (const [id, at] of p.lease.grants) p.lease.add(id, at + ms);",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 check",
@@ -68,7 +68,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PAXOS,
     find: "readByLease(p, now, outbox);",
     replace: "readByLease(p, p.before ?? now, outbox); p.before = now;",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 closed",
@@ -77,7 +77,7 @@ const SIMULATED: readonly Mutant[] = [
     find: "p.election.linkDown(event.peer, now);",
     replace:
       "p.election.linkDown(event.peer, now); if (p.grant.ballot % 65536 === event.peer) p.grant.release(p.grant.ballot);",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 restart",
@@ -85,7 +85,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PATH,
     find: "if (outbox.leaseMs !== null)",
     replace: "if (false)",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 candidate",
@@ -93,7 +93,7 @@ const SIMULATED: readonly Mutant[] = [
     file: "src/paxos/steps/leadership.ts",
     find: "const isBound = p.grant.keepsOut(p.self, now);",
     replace: "const isBound = false;",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "R5",
@@ -101,7 +101,7 @@ const SIMULATED: readonly Mutant[] = [
     file: FOLLOWING,
     find: "if (m.released !== undefined)",
     replace: "if (false)",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "progress" },
   },
   {
     name: "R7",
@@ -109,7 +109,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PATH,
     find: "if (this.#hasSlept(now))",
     replace: "if (false)",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "R7 granter",
@@ -117,7 +117,7 @@ const SIMULATED: readonly Mutant[] = [
     file: PAXOS,
     find: "p.lease.giveUp();",
     replace: "p.lease.giveUp(); p.grant.release(p.grant.ballot);",
-    caughtBy: { search: "leases", check: "" },
+    caughtBy: { search: "leases", check: "linearizableRead" },
   },
 ];
 

@@ -11,7 +11,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: "if (!this.#expired.has(lease))",
     replace: "if (true)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "deposed-leaders", check: "leaseKept" },
   },
   {
     name: "F18 unconfirmed",
@@ -19,7 +19,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: 'await this.#options.replica.read({ kind: "lease", id, keys: false, caller: MEMBER });',
     replace: "",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "deposed-leaders", check: "leaseKept" },
   },
   {
     name: "F18",
@@ -27,7 +27,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/state/mvcc-store.ts",
     find: "if (ballot !== this.leases.begun)",
     replace: "if (ballot === 0)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "deposed-leaders", check: "leaseKept" },
   },
   {
     name: "F18 afresh",
@@ -35,7 +35,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: "this.#isFirst ? this.#leases.remainingMs(lease.id) : undefined",
     replace: "0",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "leaseKept" },
   },
   {
     name: "F18 begin",
@@ -50,7 +50,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
         replace: "if (ballot < this.leases.begun)",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "deposed-leaders", check: "progress" },
   },
   {
     name: "F18 checkpoint",
@@ -58,7 +58,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: KEEPER,
     find: "if (this.#checkpoints.has(lease))",
     replace: "if (false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "leaseKept" },
   },
   {
     name: "M60 both",
@@ -66,7 +66,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: LEASES,
     find: "if (before !== undefined)",
     replace: "if (before !== undefined && id === 0n)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: ["watchReliable", "watchResumable", "watchOrdered"] },
   },
   {
     name: "M60 old",
@@ -74,7 +74,7 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: LEASES,
     find: "if (before?.id === id)",
     replace: "if (before !== undefined && id !== 0n)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: ["watchReliable", "watchResumable", "watchOrdered"] },
   },
   {
     name: "M60 none",
@@ -82,6 +82,6 @@ export const LEASE_MUTANTS: readonly Mutant[] = [
     file: LEASES,
     find: "if (before?.id === id)",
     replace: "if (before?.id === id || id === 0n)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: ["watchReliable", "watchResumable", "watchOrdered"] },
   },
 ];

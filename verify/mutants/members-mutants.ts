@@ -14,7 +14,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "if (replaces !== from || slot < from)",
     replace: "if (slot < from)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "p2c" },
   },
   {
     name: "M40",
@@ -22,7 +22,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "return this.next !== null && slot >= this.next.from ? this.next.membership : this.first;",
     replace: "return this.newest.membership;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "V1 window",
@@ -30,7 +30,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "{ from: slot + this.alpha, membership }",
     replace: "{ from: slot + 1, membership }",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "p2c" },
   },
   {
     name: "M41",
@@ -38,7 +38,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "return makesPhase2Quorum(membership, countVoters(membership, replicas));",
     replace: "return makesPhase2Quorum(membership, replicas.length);",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "M41 promise",
@@ -46,7 +46,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: MEMBERSHIP,
     find: "return countVoters(membership, replicas) >= membership.phase1;",
     replace: "return replicas.length >= membership.phase1;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "p2c" },
   },
   {
     name: "F5",
@@ -54,7 +54,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/serving.ts",
     find: "reads.ride(p.heartbeats.round, slot, p.membership);",
     replace: "reads.ride(p.heartbeats.round, slot, p.memberships.first);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "changing-members", check: "progress" },
   },
   {
     name: "V3 synced",
@@ -62,7 +62,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: CHANGING,
     find: ">= from - 1);",
     replace: ">= 0);",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "settled" },
   },
   {
     name: "V1 saved",
@@ -70,7 +70,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/meta.ts",
     find: "if (periods !== undefined) {",
     replace: "if (false) {",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "changing-members", check: "p2c" },
   },
   {
     name: "A8 read",
@@ -78,7 +78,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/voiding.ts",
     find: " && chosenUpTo >= p.hiddenUpTo",
     replace: "",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", scenario: "hidden-ends", check: "voidsOnlyVoid" },
   },
   {
     name: "V5 swap",
@@ -86,7 +86,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: STEPS,
     find: "ready.map(({ replaces }) => replaces)",
     replace: "ready.map(() => 0)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "changing-members", check: "onlyAsAsked" },
   },
   {
     name: "V5 twice",
@@ -94,7 +94,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: GOALS,
     find: "if (successor !== undefined)",
     replace: "if (false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "double-replacements", check: "onlyAsAsked" },
   },
   {
     name: "V5 ids",
@@ -102,7 +102,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: GOALS,
     find: "const id = roster.nextId;",
     replace: "const id = Math.max(...roster.members.map((member) => member.id)) + 1;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "changing-members", check: "idsEnd" },
   },
   {
     name: "F16",
@@ -110,7 +110,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: STEPS,
     find: "over.length > 0 && isSettled",
     replace: "over.length > 0",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "changing-members", check: "dropsNobodyNeeded" },
   },
   {
     name: "V3 voted",
@@ -131,7 +131,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
         replace: "if (p.voting?.turn <= turn) p.voted = p.voting; while (p.unsyncedChosen.length",
       },
     ],
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "settled" },
   },
   {
     name: "V3 all",
@@ -140,7 +140,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     find: "if (!canSettle(membership, synced))",
     replace:
       "if (!canSettle(membership, synced) || membership.voters.some((id) => !synced.includes(id) && id !== membership.witness))",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "failed-replacement", check: "progress" },
   },
   {
     name: "V5 waits",
@@ -148,7 +148,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: STEPS,
     find: "if (next !== undefined &&",
     replace: "if (isSettled && next !== undefined &&",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {
     name: "V5 chain",
@@ -157,7 +157,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     find: "const replaces = (inherited ?? old)?.id;",
     replace: "const replaces = old?.id;",
     also: [{ file: GOALS, find: "inherited === undefined ? view.roster", replace: "true ? view.roster" }],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "failed-replacement", check: "progress" },
   },
   {
     name: "V8 refusal",

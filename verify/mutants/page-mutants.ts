@@ -18,7 +18,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/journal.ts`,
     find: "await file.sync();",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "is damaged: " },
   },
   {
     name: "pages no intent",
@@ -26,7 +26,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/saved-file.ts`,
     find: 'await this.#writeHead("intent", head);',
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "is damaged: " },
   },
   {
     name: "pages file unsynced",
@@ -34,7 +34,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/files/copying.ts`,
     find: "if (unsynced > 0)",
     replace: "if (false)",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "is damaged: " },
   },
   {
     name: "pages names unsynced",
@@ -50,7 +50,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/files/disk.ts`,
     find: "=== sum)",
     replace: "!== null)",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
   },
   {
     name: "pages unchecked in worker",
@@ -58,7 +58,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/shared-table.ts`,
     find: " && crc32(into) === sum",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
   },
   {
     name: "pages damage kept",
@@ -66,7 +66,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "this.#damaged = state;",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
   },
   {
     name: "pages pinned version dropped",
@@ -98,7 +98,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/pins.ts`,
     find: "if (pin.isEvicted)",
     replace: "if (false)",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", scenario: "full-disks", check: "" },
   },
   {
     name: "pages newer in worker",
@@ -130,7 +130,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/proposing/commit.ts`,
     find: '{ kind: "unknown", error }',
     replace: '{ kind: "skipped" }',
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", scenario: "lost-commits", check: "" },
   },
   {
     name: "pages pieces mixed",
@@ -162,7 +162,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "error instanceof MalformedEntry",
     replace: "true",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
   },
   {
     name: "pages no pause",
@@ -198,7 +198,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/writers.ts",
     find: "results[index]?.hasCommitted === false",
     replace: "true",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", scenario: "lost-commits", check: "" },
   },
   {
     name: "lasting rollback refused",
@@ -214,7 +214,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "rebuild?.beforeStep(attempt.base.id);",
     replace: "",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", scenario: "slow-rebuilds", check: "" },
   },
   {
     name: "pages gone client stays",
@@ -254,7 +254,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/attempt.ts",
     find: "? this.confirmBase()",
     replace: "? Promise.resolve()",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", scenario: "commits-in-flight", check: "" },
   },
   {
     name: "pages error unconfirmed",
@@ -262,7 +262,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "await attempt.confirmBase();",
     replace: ";",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", scenario: "commits-in-flight", check: "" },
   },
   {
     name: "pages lost link confirmed",
@@ -270,7 +270,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/pages/proposing/chain.ts",
     find: "?.passed.has(links.at(-1).id) === true",
     replace: " !== null",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", scenario: "commits-in-flight", check: "" },
   },
   {
     name: "pages handover ignored",
@@ -287,6 +287,14 @@ const SQL_BUGS: readonly Mutant[] = [
     find: "< this.#asOf + this.#maxAgeMs",
     replace: "< this.#asOf + 10 * this.#maxAgeMs",
     caughtBy: { search: "database", check: "" },
+  },
+  {
+    name: "pages witness not counted",
+    what: "beside a witness, the full disk of one replica refuses the large transactions of the other",
+    file: `${PAGES}/proposing/room.ts`,
+    find: "(roomy + witnesses)",
+    replace: "roomy",
+    caughtBy: { search: "database", scenario: "full-disk-beside-witness", check: "majorityServes" },
   },
   {
     name: "pages watch late",
@@ -310,7 +318,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/table-changes.ts`,
     find: "this.ofSchema = firstVersion;",
     replace: "this.ofSchema = 1;",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", scenario: "watch-left-behind", check: "" },
   },
 ];
 

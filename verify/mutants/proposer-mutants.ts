@@ -15,7 +15,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "out.promise = ballot;",
     replace: "",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "raised its promise and did not ask for it to be written" },
   },
   {
     name: "M5",
@@ -23,7 +23,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: OWN_BALLOT,
     replace: "const ballot = ballotAbove(p.proposer.ballot, p.self);\n    p.acceptor.promised = ballot;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: ["ballotUniqueness", "promiseMonotonic"] },
   },
   {
     name: "M10",
@@ -31,7 +31,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor-rules.ts",
     find: "if (highest === null || report.ballot > highest.ballot)",
     replace: "if (highest === null)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "p2c" },
   },
   {
     name: "M11",
@@ -39,7 +39,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (slot >= range.from && slot <= range.to)",
     replace: "if (range.to > 0)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: ["p2c", "voidsOnlyVoid"] },
   },
   {
     name: "M13",
@@ -47,7 +47,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/terms/membership.ts",
     find: ">= membership.phase2",
     replace: ">= membership.phase2 - 1",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "M13 twice",
@@ -56,7 +56,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     find: "if (!proposal.votes.includes(voter))\n            proposal.votes.push(voter);\n        return isPhase2Quorum(memberships.of(proposal.slot, chosenUpTo), proposal.votes);",
     replace:
       "proposal.votes.push(voter);\n        return proposal.votes.length >= memberships.of(proposal.slot, chosenUpTo).phase2;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "M14",
@@ -64,7 +64,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "if (!p.isLeading || m.ballot !== p.proposer.ballot)",
     replace: "if (!p.isLeading)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", scenario: "rival-leaders", check: "watermarksTrue" },
   },
   {
     name: "M15",
@@ -72,7 +72,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "if (!p.isLeading || m.ballot !== p.proposer.ballot)",
     replace: "if (!p.isLeading || m.ballot % 65536 !== p.self)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", scenario: "rival-leaders", check: "watermarksTrue" },
   },
   {
     name: "M16",
@@ -80,7 +80,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/proposer.ts",
     find: "return this.phaseOne.valueAt(slot) ?? NOOP;",
     replace: "return this.phaseOne.valueAt(slot);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "walks", check: "progress" },
   },
   {
     name: "M17",
@@ -88,7 +88,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (vote !== undefined)",
     replace: "if (vote !== undefined && report.replica === this.ballot % 65536)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "p2c" },
   },
   {
     name: "M30",
@@ -96,7 +96,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "return p.proposer.inFlight.get(slot);\n}",
     replace: "const own = p.proposer.inFlight.get(slot);\n    count(p, own, p.self);\n    return own;\n}",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "F6",
@@ -104,7 +104,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/terms/membership.ts",
     find: "return slot - this.alpha <= chosenUpTo;",
     replace: "return slot > 0;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "the membership of a slot is known" },
   },
   {
     name: "F8",
@@ -112,7 +112,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "const from = Math.max(part.from, part.chosenUpTo + 1);",
     replace: "const from = part.from;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "p2c" },
   },
   {
     name: "F21",
@@ -120,7 +120,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PROPOSING,
     find: "slot <= phaseOne.chosenUpTo && now < askUntil && p.election.linked.has(phaseOne.chosenBy)",
     replace: "slot <= phaseOne.chosenUpTo",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { tests: "test/traps/liveness.test.ts" },
   },
   {
     name: "F22",
@@ -128,7 +128,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (vote === null || vote.ballot < range.ballot)",
     replace: "if (vote !== undefined)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "damaged-votes", check: "progress" },
   },
   {
     name: "M9",
@@ -136,7 +136,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_ONE,
     find: "if (slot < range.from || slot > range.to)",
     replace: "if (range.from > 0)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: ["voidsOnlyVoid", "p2c"] },
   },
   {
     name: "P7",
@@ -144,7 +144,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: "src/base/allowance.ts",
     find: "inFlight + next <= this.bytes",
     replace: "inFlight + next <= this.mostBytes",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "slow-follower", check: "pacesFollowers" },
   },
   {
     name: "F24",
@@ -152,6 +152,6 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: LEADERSHIP,
     find: "chosenUpTo,\n        round,",
     replace: "chosenUpTo: p.proposer.nextSlot > p.proposer.firstSlot ? chosenUpTo : 0,\n        round,",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "progress" },
   },
 ];

@@ -11,7 +11,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (session.executed.has(number))",
     replace: "if (false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "exactlyOnce" },
   },
   {
     name: "M36 restart",
@@ -19,7 +19,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/startup/open-directory.ts",
     find: "held.slot === 0 ? { sessions: new Sessions(), noted: null } : decodeMeta(held.meta)",
     replace: "{ sessions: new Sessions(), noted: null }",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "sameStates" },
   },
   {
     name: "M6",
@@ -39,7 +39,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
         replace: "return true;",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "lost-forming", check: "staysOut" },
   },
   {
     name: "F15",
@@ -47,7 +47,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/peers/bootstrap.ts",
     find: "if (!this.#confirmed.has(id))\n                return step;",
     replace: "",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "lost-forming", check: "staysOut" },
   },
   {
     name: "M37",
@@ -55,7 +55,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/calls/reads.ts",
     find: "if (slot <= appliedUpTo) {",
     replace: "if (slot >= 0) {",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "history" },
   },
   {
     name: "M38",
@@ -63,7 +63,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: PROPOSALS,
     find: "pending.reject(new OutcomeUnknown(",
     replace: "pending.reject(new Closed(",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "history" },
   },
   {
     name: "F7",
@@ -71,7 +71,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/wire/admission.ts",
     find: "if (hello.clusterId !== clusterId)",
     replace: "if (false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "progress" },
   },
   {
     name: "F13",
@@ -79,7 +79,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (session.executed.has(number))",
     replace: "if (number < Math.max(0, ...session.executed))",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "progress" },
   },
   {
     name: "F13 lives",
@@ -87,7 +87,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (session === undefined || incarnation > session.incarnation) {",
     replace: "if (session === undefined) {",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "progress" },
   },
   {
     name: "F17",
@@ -95,7 +95,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: PROPOSALS,
     find: "new OutcomeUnknown(`no outcome",
     replace: "new Unavailable(`no outcome",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "late-messages", check: "history" },
   },
   {
     name: "F31",
@@ -103,7 +103,7 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
     file: "src/library/node/network/peer.ts",
     find: "this.presence.expect();\n        if (this.#shortLives",
     replace: "this.presence.down();\n        if (this.#shortLives",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { tests: "src/library/node/network/tcp-network.test.ts" },
   },
   {
     name: "F32",
@@ -118,6 +118,6 @@ export const REPLICA_MUTANTS: readonly Mutant[] = [
         replace: '(() => { throw new Error("nobody proposes this"); })()',
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "nobody proposes this" },
   },
 ];

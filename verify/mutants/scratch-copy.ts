@@ -59,7 +59,10 @@ export class ScratchCopy {
     copyFileSync(join(ROOT, compiled(file)), join(this.#tree.directory, compiled(file)));
     const patterns = names.map((name) => `--test-name-pattern=^${name}:`);
     const ended = await this.#run(bug, ["--test-reporter=tap", ...patterns, compiled(file)], limit);
-    const failed = /^ *not ok \d+ - (.*)$[\s\S]*code: 'ERR_ASSERTION'/m.exec(ended.output)?.[1] ?? null;
+    const failed =
+      /^ *not ok \d+ - (.*)$[\s\S]*(?:code: 'ERR_ASSERTION'|name: 'AssertionFailed')/m.exec(
+        ended.output,
+      )?.[1] ?? null;
     return { failed, trouble: failed === null ? troubleOf(ended) : null, seconds: ended.seconds };
   }
 

@@ -8,7 +8,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/services/lists.ts",
     find: "await call.sendParts(part === piece",
     replace: "if (list.isDone) list.recycle(); await call.sendParts(part === piece",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "rightKeys" },
   },
   {
     name: "M81 quota",
@@ -16,7 +16,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/state/cluster-limits.ts",
     find: "if (this.isFull || this.isRaised(AlarmType.NOSPACE))",
     replace: "if (this.isRaised(AlarmType.NOSPACE))",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "quota-and-retention", check: "keepsQuota" },
   },
   {
     name: "M81 count",
@@ -24,7 +24,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/state/cluster-limits.ts",
     find: "change.count.compactRevision > state.count.compactRevision",
     replace: "state.count.compactRevision === NOT_COUNTED",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "quota-and-retention", check: "progress" },
   },
   {
     name: "M82 young",
@@ -32,7 +32,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/member/compaction-schedule.ts",
     find: "this.#revisions[0] ?? 0",
     replace: "this.#revisions.at(-1) ?? 0",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "quota-and-retention", check: "keepsHistory" },
   },
   {
     name: "M83 stale",
@@ -40,7 +40,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/library/node/backup/scheduled-backups.ts",
     find: "await replica.catchUp();",
     replace: "",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { tests: "src/library/node/backup/scheduled-backups.test.ts" },
   },
   {
     name: "M84 no leader",
@@ -48,7 +48,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/auth/gate.ts",
     find: "!mustWait && (isFine || isStuck)",
     replace: "isStuck || (!mustWait && isFine)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "strangers-at-restarts", check: "refusesByDefault" },
   },
   {
     name: "M84 early watch",
@@ -56,7 +56,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-stream.ts",
     find: "catchUp.holdsWatches ||",
     replace: "",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "strangers-at-restarts", check: "refusesByDefault" },
   },
   {
     name: "M84 waiter",
@@ -64,7 +64,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/services/key-queue.ts",
     find: "this.#options.access.member",
     replace: "call.caller",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "changing-rights", check: "leavesQueue" },
   },
   {
     name: "M84 holders",
@@ -72,7 +72,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/state/accounts.ts",
     find: "this.#holders.get(change.name)",
     replace: "[]",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "changing-rights", check: "followsRights" },
   },
   {
     name: "M84 overtaken",
@@ -80,7 +80,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-starts.ts",
     find: "Math.min(caughtUp, starting.latest)",
     replace: "caughtUp",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "watchSeesLaterWrites" },
   },
   {
     name: "M84 watch",
@@ -88,7 +88,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-stream.ts",
     find: "if (cancelReason === null)",
     replace: "if (true)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "changing-rights", check: "followsRights" },
   },
   {
     name: "M85 timer",
@@ -96,7 +96,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/api.ts",
     find: "[sessions, alarms,",
     replace: "[alarms,",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "stopsInTime" },
   },
   {
     name: "M85 drain",
@@ -104,7 +104,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/member/member.ts",
     find: "await this.#listener?.close();",
     replace: "void this.#listener?.close();",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "progress" },
   },
   {
     name: "M85 listed",
@@ -112,7 +112,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/member/member.ts",
     find: "await this.#untilListed();",
     replace: "",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "listedWhenReady" },
   },
   {
     name: "M86 age",
@@ -120,7 +120,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/calls/recent-reads.ts",
     find: "if (age >= maxAgeMs)",
     replace: "if (age === Infinity)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", scenario: "members-cut-off", check: "linearizable" },
   },
   {
     name: "G4 mark first",
@@ -128,7 +128,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/library/node/directory/set-aside.ts",
     find: "[names, [OUSTED_NAME]]",
     replace: "[[OUSTED_NAME, ...names]]",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "is missing: restore it" },
   },
   {
     name: "G4 remains",
@@ -136,6 +136,6 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/library/node/directory/whole-directory.ts",
     find: "if ((await disk.list()).includes(OUSTED_NAME))",
     replace: "if (false)",
-    caughtBy: { search: "server", check: "" },
+    caughtBy: { search: "server", check: "is missing: restore it" },
   },
 ];

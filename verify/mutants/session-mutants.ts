@@ -10,7 +10,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (answer !== undefined)",
     replace: "if (false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "exactlyOnce" },
   },
   {
     name: "X4 stored",
@@ -18,7 +18,7 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "for (const [number, answer] of answers)\n            this.#keep(session, number, answer);",
     replace: "",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "sameResults" },
   },
   {
     name: "X4 confirmed",
@@ -26,6 +26,6 @@ export const SESSION_MUTANTS: readonly Mutant[] = [
     file: SESSIONS,
     find: "if (number <= session.settled || number > session.settled + SESSION_WINDOW)",
     replace: "if (number > session.settled + SESSION_WINDOW)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "late-messages", check: "exactlyOnce" },
   },
 ];

@@ -11,7 +11,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: ACCEPTOR,
     find: "faulty, chosenUpTo, compactedUpTo }",
     replace: "faulty, chosenUpTo: compactedUpTo > 0 ? 0 : chosenUpTo, compactedUpTo }",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "promiseTruth" },
   },
   {
     name: "M21",
@@ -19,7 +19,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/compaction.ts",
     find: "if (start.spokenUpTo <= this.#wanted)",
     replace: "if (start.segment > 0)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "executedIsShown" },
   },
   {
     name: "M22",
@@ -34,7 +34,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
         replace: "async sync() { return;",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "volatile-state", check: "faultyForNothing" },
   },
   {
     name: "M24",
@@ -43,7 +43,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     find: "first.slot > newest.slot",
     replace: "first.slot < newest.slot",
     also: [{ file: MACHINE, find: "this.#files.all.at(-2)?.slot ?? 0", replace: "this.#held.slot" }],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "volatile-state", check: "faultyForNothing" },
   },
   {
     name: "M25",
@@ -51,7 +51,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: ACCEPTOR,
     find: "if (slot <= upTo)\n                this.votes.delete(slot);",
     replace: "this.votes.delete(slot);",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "promiseTruth" },
   },
   {
     name: "M26",
@@ -60,7 +60,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     find: 'await space.allocate("the state", () => durable.commit(info.slot, meta));\n    await log.compact(info.slot);',
     replace:
       'await log.compact(info.slot);\n    await space.allocate("the state", () => durable.commit(info.slot, meta));',
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "interrupted-snapshots", check: "faultyForNothing" },
   },
   {
     name: "M27",
@@ -68,7 +68,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/persistence/record-committer.ts",
     find: "meta: meta.slice(),",
     replace: "meta: meta.slice(), slot: slot + 1,",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "watermarksTrue" },
   },
   {
     name: "M28",
@@ -77,7 +77,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     find: "if (!this.sessions.execute(command))",
     replace:
       "if (!this.sessions.execute(command)) { this.#next += 1; this.#slotSteps = null; return; }\nif (false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "values are executed in slot order" },
   },
   {
     name: "M47",
@@ -85,7 +85,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/persistence/compactor.ts",
     find: "const isNeeded = isTombstone && main > this.#checkpointBase;",
     replace: "const isNeeded = false;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "keys, or outdated values of some" },
   },
   {
     name: "F2 snapshot",
@@ -93,7 +93,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/installing.ts",
     find: "if (slot > upTo)",
     replace: "if (slot > 0)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "F3 snapshot",
@@ -108,6 +108,6 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
         replace: "",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "damage-at-rest", check: "learnsOnlyChosen" },
   },
 ];

@@ -21,7 +21,7 @@ export const STEP_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/reads/range.ts",
     find: "request.revision : store.revision",
     replace: "request.revision : store.readRevision",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "tiny-sizes", check: "wholeChanges" },
   },
   {
     name: "steps committed",
@@ -30,6 +30,6 @@ export const STEP_MUTANTS: readonly Mutant[] = [
     find: "// It is called again when the slot has ended.\n        if (executor.isInSlot)",
     replace: "if (false)",
     also: UNCHECKED,
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "tiny-sizes", check: "no record is newer than its commit" },
   },
 ];

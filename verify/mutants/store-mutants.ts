@@ -8,7 +8,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "src/server/lmdb/entry-copy.ts",
     find: "key.compare(this.#last) <= 0",
     replace: "key.compare(this.#last) < 0",
-    caughtBy: { search: "store", check: "" },
+    caughtBy: { search: "store", check: "a defragmentation: " },
   },
   {
     name: "defragment rename",
@@ -16,7 +16,7 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     file: "src/server/lmdb/store-file.ts",
     find: "directory.sync()",
     replace: "Promise.resolve()",
-    caughtBy: { search: "store-crashes", check: "" },
+    caughtBy: { search: "store-crashes", check: "was committed, but the store opens at" },
   },
   {
     name: "index gap",
@@ -25,6 +25,6 @@ export const STORE_MUTANTS: readonly Mutant[] = [
     find: "id === NO_KEY || !index.lastChangeUpTo(id, this.#before)",
     replace: "false",
     also: [{ file: "src/server/kv/legacy/revived-keys.ts", find: "version === 1", replace: "false" }],
-    caughtBy: { search: "store", check: "" },
+    caughtBy: { search: "store", check: "record of revision" },
   },
 ];

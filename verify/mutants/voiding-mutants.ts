@@ -18,7 +18,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
         replace: "&& ballot >= p.acceptor.foundPromise",
       },
     ],
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", scenario: "hidden-ends", check: "voidsOnlyVoid" },
   },
   {
     name: "A8 promised",
@@ -27,7 +27,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     find: "if (m.ballot < p.acceptor.promised) {",
     replace: "if (m.ballot < p.acceptor.promised) {\n        voidsByHeartbeat(p, m, out);",
     also: [{ file: VOIDING, find: "assert(acceptor.promised === said.ballot,", replace: "assert(true," }],
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", scenario: "hidden-ends", check: "voidsOnlyVoid" },
   },
   {
     name: "A8 above",
@@ -35,7 +35,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/phase-one.ts",
     find: "let above = this.recoverUpTo;",
     replace: "return this.chosenUpTo;\n        let above = 0;",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "voidsOnlyVoid" },
   },
   {
     name: "A8 below",
@@ -43,7 +43,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/roles/acceptor.ts",
     find: "if (from <= above)",
     replace: "if (from > above)",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", scenario: "hidden-ends", check: "persistBeforeSend" },
   },
   {
     name: "A8 unsaid",
@@ -51,7 +51,7 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: VOIDING,
     find: 'out.records.push({ kind: "void", from: said.emptyAbove + 1, ballot: said.ballot });',
     replace: "",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "unreadable-log", check: "progress" },
   },
   {
     name: "A8 for ever",
@@ -59,6 +59,6 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/renewing.ts",
     find: "if (!isPhase1Quorum(p.membership, covering))",
     replace: "if (covering.length >= 0)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "damage-at-rest", check: "progress" },
   },
 ];

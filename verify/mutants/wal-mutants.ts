@@ -14,7 +14,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     find: "const promise = Math.max(this.#promised, this.#waitingPromise);",
     replace:
       "const promise = records.length > 0 ? this.#promised : Math.max(this.#promised, this.#waitingPromise);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "promiseMonotonic" },
   },
   {
     name: "M8",
@@ -22,7 +22,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: RECOVERY,
     find: "if (missing <= 0)",
     replace: "if (missing < Infinity)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "flipped-bits", check: "recoveredVotes" },
   },
   {
     name: "M8 unreadable",
@@ -31,7 +31,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     find: "bytes.fill(FILL, at, to);",
     replace: "bytes.fill(0, at, to);",
     also: [{ file: "src/library/wal/unreadable.ts", find: "holes.push({ from: at, to });", replace: "" }],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "unreadable-log", check: "recoveredVotes" },
   },
   {
     name: "M23",
@@ -39,7 +39,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/identity.ts",
     find: "await disk.rename(temporary, name);\n    await disk.syncDirectory();",
     replace: "await disk.rename(temporary, name);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "faultyForNothing" },
   },
   {
     name: "M44",
@@ -47,7 +47,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/segment-files.ts",
     find: "file.sync(this.#timeSync(whenDone));",
     replace: "file.sync(() => whenDone(null));",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "proofsTrue" },
   },
   {
     name: "M45",
@@ -55,7 +55,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/record-codec.ts",
     find: "return to <= bytes.length && crc32(bytes, 0, header.offset + HEADER, to) === header.listCrc;",
     replace: "return to <= bytes.length;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "flipped-bits", check: ["recoveredVotes", "bounds"] },
   },
   {
     name: "M45 value",
@@ -67,7 +67,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
       { file: RECOVERY, find: "!== crc)", replace: "< 0)" },
       { file: "src/library/wal/log-reader.ts", find: "crc32(value) !== crc", replace: "crc < 0" },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "flipped-bits", check: "recoveredVotes" },
   },
   {
     name: "M46",
@@ -75,7 +75,11 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/wal/record-codec.ts",
     find: "if (readU32(bytes, at + 8) !== segment || readU32(bytes, at + 12) !== at)",
     replace: "if (at < 0)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: {
+      search: "cluster",
+      scenario: "misdirected-writes",
+      check: ["the log files do not belong together", "recoveredVotes"],
+    },
   },
   {
     name: "F3",
@@ -84,7 +88,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     find: "return this.#pages.get(Math.floor(slot / PAGE))?.state[slot % PAGE] ?? NOTHING;",
     replace:
       "const found = this.#pages.get(Math.floor(slot / PAGE))?.state[slot % PAGE] ?? NOTHING;\n        return found === VOTE ? CHOSEN : found;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "learnsOnlyChosen" },
   },
   {
     name: "F3 commit",
@@ -92,7 +96,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/committer.ts",
     find: "if (log.syncedChosenUpTo >= executor.appliedUpTo) {",
     replace: "if (executor.appliedUpTo > 0) {",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "tiny-sizes", check: "executedIsShown" },
   },
   {
     name: "F9",
@@ -100,7 +104,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: INDEX,
     find: "damaged(slot, ballot) {\n        if (this.state(slot) === CHOSEN)",
     replace: "damaged(slot, ballot) {\n        if (this.state(slot) !== NOTHING)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "recoveredVotes" },
   },
   {
     name: "F9 untied",
@@ -108,7 +112,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: RECOVERY,
     find: "this.index.lost(LAST_SLOT);",
     replace: "",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "flipped-bits", check: "recoveredVotes" },
   },
   {
     name: "F10",
@@ -119,7 +123,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     also: [
       { file: "src/library/wal/open-log.ts", find: "opening === null ? 0 : end.restates", replace: "0" },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "torn-writes", check: "faultyForNothing" },
   },
   {
     name: "F11",
@@ -129,7 +133,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     replace: `if (outbox.isUrgent && outbox.promise === 0 && outbox.records.length === 0)
             this.#sendAll(outbox.releaseAfterSync({ turn: this.turns }));
         else if (waits) {`,
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "proofsTrue" },
   },
   {
     name: "F12",
@@ -144,7 +148,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
         replace: "done(null);",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "promiseMonotonic" },
   },
   {
     name: "F29",
@@ -159,7 +163,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
         replace: "this.#onFailed(error);",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "failing-disks", check: "has stopped: ENOSPC" },
   },
   {
     name: "F23 doubt",
@@ -167,7 +171,7 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     file: RECOVERY,
     find: "this.#isUnsynced(pending.at(-1)))",
     replace: "this.#isUnsynced(pending.at(-1)) && false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "torn-writes", check: "faultyForNothing" },
   },
   {
     name: "F23 cut",
@@ -182,6 +186,6 @@ export const WAL_MUTANTS: readonly Mutant[] = [
         replace: "if (crc32(bytes, 0, offset, offset + length) !== crc)\n                return true;",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "recoveredVotes" },
   },
 ];

@@ -18,7 +18,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
         replace: "if (isTombstone)",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "compactions", check: "watchReliable" },
   },
   {
     name: "M48 split",
@@ -26,7 +26,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: "src/server/kv/watch/history-slice.ts",
     find: "return this.#at.main > this.#main || !this.#continues();",
     replace: "return true;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "tiny-sizes", check: "watchAtomic" },
   },
   {
     name: "M48 repeated",
@@ -34,7 +34,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "Math.max(start, FIRST_REVISION + 1)",
     replace: "Math.max(start - 1, FIRST_REVISION + 1)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "watchUnique" },
   },
   {
     name: "M48 skipped",
@@ -42,7 +42,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "watch.next = batch.firstRevision;",
     replace: "watch.next = upTo + 1;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "watchReliable" },
   },
   {
     name: "M48 compacted",
@@ -50,7 +50,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "if (watch.next >= compactRevision)",
     replace: "watch.next = Math.max(watch.next, compactRevision);\nif (true)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "compactions", check: "watchReliable" },
   },
   {
     name: "M48 progress",
@@ -58,7 +58,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "if (!isCurrent || watch.progressFrom > this.#toldUpTo)",
     replace: "if (false)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "watchBookmarkable" },
   },
   {
     name: "M48 future",
@@ -66,7 +66,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "Math.max(start, FIRST_REVISION + 1)",
     replace: "Math.min(Math.max(start, FIRST_REVISION + 1), revision + 1)",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", check: "watchUnique" },
   },
   {
     name: "M48 snapshot",
@@ -74,7 +74,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "watch.next = Math.max(watch.next, this.#toldUpTo + 1);",
     replace: "watch.next = Math.max(2, this.#now().store.compactRevision);",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "interrupted-snapshots", check: "watchUnique" },
   },
   {
     name: "M48 installed",
@@ -82,6 +82,6 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
     file: WATCHES,
     find: "watch.next = Math.max(watch.next, this.#toldUpTo + 1);",
     replace: "watch.next = this.revision + 1;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "interrupted-snapshots", check: "watchReliable" },
   },
 ];

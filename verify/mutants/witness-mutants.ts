@@ -8,7 +8,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/leadership.ts",
     find: "isWitness(p, p.self) || ((election.isLeaving",
     replace: "((election.isLeaving",
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "witnessFollows" },
   },
   {
     name: "W1 disk",
@@ -17,7 +17,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     find: 'out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
     replace:
       'if (p.membership.witness !== p.self) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
-    caughtBy: { search: "walks", check: "" },
+    caughtBy: { search: "walks", check: "persistBeforeSend" },
   },
   {
     name: "E6 stranger",
@@ -25,7 +25,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/leadership.ts",
     find: " || m.chosenUpTo > p.learner.chosenUpTo;",
     replace: ";",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {
     name: "V3 witness",
@@ -42,7 +42,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
         replace: "if ((isSettled || !view.membership.witness) && next !== undefined &&",
       },
     ],
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {
     name: "W2 never",
@@ -50,7 +50,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/steps/witnessing.ts",
     find: "p.asksWitness = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);",
     replace: "p.asksWitness = false;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {
     name: "W3 early",
@@ -58,7 +58,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/engine/witness-keeper.ts",
     find: "const upTo = Math.min(executor.appliedUpTo, ...holders.map((holder) => core.syncedUpTo(holder)));",
     replace: "const upTo = executor.appliedUpTo;",
-    caughtBy: { search: "cluster", check: "" },
+    caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "keepsEnough" },
   },
   {
     name: "W4 gone",

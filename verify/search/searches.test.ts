@@ -22,7 +22,7 @@ test("every search runs at night, those with seeds also in CI, and the manual ha
   for (const [name, { suites }] of SEARCHES) {
     assert.ok(manual.includes(`\n| \`${name}\` |`), name);
     // It is a part of `sqlite`.
-    if (name === "sessions" || name === "walks") continue;
+    if (name === "sessions") continue;
     assert.ok(suites.nightly, name);
     assert.ok(suites.ci || !isSeeded(name), name);
   }

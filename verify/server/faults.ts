@@ -30,15 +30,17 @@ export class Faults {
 
   /** Adds the first machines to the site. */
   constructor(site: Site, operator: Operator) {
-    const { dice, log } = site;
+    const { log } = site;
+    const dice = site.dice.fork("faults");
     const { size, discovers, replaceAfterMs, witness } = site.settings;
     this.#site = site;
     this.#operator = operator;
     this.#dice = dice;
-    this.#dns = discovers ? dice.pick(DNS) : "true";
-    this.#isReckless = discovers && replaceAfterMs === undefined && dice.chance(0.5);
+    this.#dns = discovers ? dice.choose("dns", DNS) : "true";
+    this.#isReckless = discovers && replaceAfterMs === undefined && dice.decide("isReckless", 0.5);
     this.#damagesStores = !this.#isReckless && size >= 3 && witness === undefined && dice.chance(0.2);
-    if (discovers && dice.chance(0.6)) this.#spare = dice.below(this.#dns === "true" ? 4 : Math.min(size, 3));
+    if (discovers && dice.decide("hasSpareMachines", 0.6))
+      this.#spare = dice.below(this.#dns === "true" ? 4 : Math.min(size, 3));
     for (let i = 0; i < size + this.#spare; i += 1) site.add(site.settings.versions[0]);
     if (this.#spare >= size) log.reach("twice as many machines start as a cluster needs");
     this.#kept = site.machines[dice.below(size)]!;
@@ -90,7 +92,8 @@ export class Faults {
       this.#later(dice.chance(0.1) ? 8000 : 1500, () => this.#start(machine));
     site.onPledge = () => {
       site.onPledge = () => {};
-      for (let i = dice.below(4); i > 0; i -= 1) this.#later(dice.pick([50, 600]), () => this.#loss());
+      for (let i = dice.choose<number>("lossesAtPledge", [0, 1, 2, 3]); i > 0; i -= 1)
+        this.#later(dice.pick([50, 600]), () => this.#loss());
     };
   }
 
@@ -98,7 +101,12 @@ export class Faults {
   begin(): void {
     const site = this.#site;
     const dice = this.#dice;
-    if (this.#isReckless && this.isWhole && site.settings.size > 1 && dice.chance(0.2)) {
+    if (
+      this.#isReckless &&
+      this.isWhole &&
+      site.settings.size > 1 &&
+      dice.decide("outnumbersSurvivor", 0.2)
+    ) {
       this.#outnumber();
       return;
     }
@@ -110,7 +118,8 @@ export class Faults {
     if (this.isWhole && dice.chance(0.5)) this.#wipeMost();
     if (this.isWhole && dice.chance(0.5)) this.#changeMembers();
     for (let i = dice.below(7); i > 0; i -= 1) this.#later(FAULTS_MS, () => this.#loss());
-    for (let i = dice.below(5); i > 0; i -= 1) this.#later(FAULTS_MS, () => this.#trouble());
+    for (let i = dice.choose<number>("troubles", [0, 1, 2, 3, 4]); i > 0; i -= 1)
+      this.#later(FAULTS_MS, () => this.#trouble());
   }
 
   end(): void {
@@ -150,18 +159,27 @@ export class Faults {
   #loss(): void {
     if (!injects("a loss")) return;
     const machine = this.#dice.pick(this.#site.machines);
-    this.#dice.pick([
-      () => this.#restart(machine),
-      () => this.#restart(machine),
-      () => this.#wipe(machine),
-      () => this.#wipe(machine),
-      () => this.#wipeMost(),
-      () => this.#moveAll(),
-      () => this.#partition(4000),
-      () => this.#pause(machine),
-      () => this.#abandon(machine),
-      () => this.#takeSides(),
-    ])();
+    const losses = {
+      restart: () => this.#restart(machine),
+      wipe: () => this.#wipe(machine),
+      wipeMost: () => this.#wipeMost(),
+      moveAll: () => this.#moveAll(),
+      partition: () => this.#partition(4000),
+      pause: () => this.#pause(machine),
+      abandon: () => this.#abandon(machine),
+      takeSides: () => this.#takeSides(),
+    };
+    const kind = this.#dice.chooseWeighted("loss", {
+      restart: 2,
+      wipe: 2,
+      wipeMost: 1,
+      moveAll: 1,
+      partition: 1,
+      pause: 1,
+      abandon: 1,
+      takeSides: 1,
+    });
+    losses[kind]();
   }
 
   /** Of a member that serves, and often of the leader. */
@@ -171,20 +189,29 @@ export class Faults {
     const dice = this.#dice;
     const machine = (dice.chance(0.5) ? site.leaders[0] : undefined) ?? dice.pick(site.machines);
     if (!machine.process?.identity) return;
-    dice.pick([
-      () => this.#stopInOrder(machine),
-      () => this.#stopInOrder(machine),
-      () => this.#restart(machine),
-      () => this.#isolate(machine),
-      () => this.#isolate(machine),
-      () => this.#pause(machine),
-      () => this.#lag(machine),
-      () => this.#lag(machine),
-      () => this.#fillDisk(machine),
-      () => this.#fillMemory(machine),
-      () => this.#damageStore(machine),
-      () => this.#changeMembers(),
-    ])();
+    const troubles = {
+      stopInOrder: () => this.#stopInOrder(machine),
+      restart: () => this.#restart(machine),
+      isolate: () => this.#isolate(machine),
+      pause: () => this.#pause(machine),
+      lag: () => this.#lag(machine),
+      fillDisk: () => this.#fillDisk(machine),
+      fillMemory: () => this.#fillMemory(machine),
+      damageStore: () => this.#damageStore(machine),
+      changeMembers: () => this.#changeMembers(),
+    };
+    const kind = dice.chooseWeighted("trouble", {
+      stopInOrder: 2,
+      restart: 1,
+      isolate: 2,
+      pause: 1,
+      lag: 2,
+      fillDisk: 1,
+      fillMemory: 1,
+      damageStore: 1,
+      changeMembers: 1,
+    });
+    troubles[kind]();
   }
 
   #restart(machine: Machine, moves = this.#dice.chance(0.5)): void {
@@ -316,7 +343,7 @@ export class Faults {
     for (const machine of site.machines) this.#wipe(machine);
     if (site.machines.length === size) this.#start(site.add(versions[1]));
     site.side = new Set([this.#kept]);
-    if (this.#dice.chance(0.5)) {
+    if (this.#dice.decide("isSurvivorDown", 0.5)) {
       this.#kept.stop(false);
       return;
     }

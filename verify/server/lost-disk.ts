@@ -8,7 +8,7 @@ import { OUSTED_NAME } from "../../src/library/replica/health/ousted-file.js";
 import { readIdentity } from "../../src/library/wal/identity.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 import { MemoryMedium } from "../../src/server/kv/records/memory-record-store.js";
-import { Dice } from "../dice.js";
+import { type Dice, streamOf } from "../dice.js";
 import { Client } from "./clients/client.js";
 import { Operator } from "./operator.js";
 import { keysAt, putKey, replaceMember, siteOf } from "./side-cluster.js";
@@ -24,7 +24,7 @@ const PATIENCE_MS = 60_000;
 const MOST_CRASHES = 4;
 
 export function loseDisk(log: RunLog, seed: number): Promise<void> {
-  return new DiskLoss(log, new Dice(seed)).play();
+  return new DiskLoss(log, streamOf(seed, "lost disk")).play();
 }
 
 class DiskLoss {

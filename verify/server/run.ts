@@ -69,11 +69,10 @@ class Run {
 
   constructor(log: RunLog, seed: number, archive: ArchiveCheck) {
     const dice = new Dice(seed);
-    const settings = drawSettings(dice);
+    const settings = drawSettings(dice.fork("settings"));
     log.tell("-", JSON.stringify(settings));
     const truth = new Truth(log, settings);
-    // With dice of their own, outages change only the runs that have one.
-    const backups = new Backups(log, truth, new Dice(~seed >>> 0));
+    const backups = new Backups(log, truth, dice.fork("backups"));
     const site = new Site(log, dice, settings, {
       follow: (name, store) => {
         truth.follow(name, store);
@@ -99,20 +98,22 @@ class Run {
 
   async play(): Promise<void> {
     const site = this.#site;
-    const { log, dice, settings } = site;
+    const { log, settings } = site;
+    const dice = site.dice.fork("operations");
     this.#faults.startMachines();
     for (let period = 0; period < 2; period += 1) {
       this.#workload.isOn = true;
-      const happens = (chance: number): boolean => period > 0 && settings.discovers && dice.chance(chance);
-      if (site.machines.length > 1 && happens(0.1)) {
+      const happens = (choice: string, chance: number): boolean =>
+        period > 0 && settings.discovers && dice.decide(choice, chance);
+      if (site.machines.length > 1 && happens("runsTwin", 0.1)) {
         await runTwin(site);
         if (!(await this.#heal())) return;
       }
-      if (happens(0.3)) {
+      if (happens("replacesAll", 0.3)) {
         await replaceAll(site, this.#operator);
         if (!(await this.#heal())) return;
       }
-      const clone = happens(0.3) ? runClone(site, FAULTS_MS) : null;
+      const clone = happens("runsClone", 0.3) ? runClone(site, FAULTS_MS) : null;
       this.#faults.begin();
       await Promise.all([clone, this.#watch(FAULTS_MS, () => false)]);
       if (!(await this.#heal())) return;
@@ -131,7 +132,8 @@ class Run {
 
   /** The operator's mistakes come last, each in a cluster that is whole. */
   async #actCarelessly(): Promise<void> {
-    const { dice, settings } = this.#site;
+    const { settings } = this.#site;
+    const dice = this.#site.dice.fork("mistakes");
     const heal = (): Promise<boolean> => this.#heal();
     const hasRoomyMajority = settings.size >= 3 && settings.quotaBytes === 0;
     if (hasRoomyMajority && dice.chance(0.5) && (await heal())) await restartBesideFullDisk(this.#ground);

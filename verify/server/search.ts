@@ -2,10 +2,12 @@
 
 import type { Search } from "../search/search.js";
 import { runServer } from "./run.js";
+import { SCENARIOS } from "./scenarios.js";
 import { SITUATIONS } from "./situations.js";
 
 export const search: Search = {
   situations: Object.values(SITUATIONS).flat(),
+  scenarios: SCENARIOS,
   fullCampaign: 300,
   async run(seed) {
     const { violation, reached } = await runServer(seed);

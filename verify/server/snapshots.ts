@@ -3,7 +3,7 @@
 // these writes (G12), and only a later one may lose its place.
 import { allKnow, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { OUSTED_NAME } from "../../src/library/replica/health/ousted-file.js";
-import { Dice } from "../dice.js";
+import { type Dice, streamOf } from "../dice.js";
 import { Client } from "./clients/client.js";
 import { keysAt, putKey, replaceMember, siteOf } from "./side-cluster.js";
 import { Machine } from "./world/machine.js";
@@ -17,7 +17,7 @@ const PATIENCE_MS = 60_000;
 const WRITES = [0, 1, 1, 2, 5, 40];
 
 export function goBackToSnapshots(log: RunLog, seed: number): Promise<void> {
-  return new Rollback(log, new Dice(seed)).play();
+  return new Rollback(log, streamOf(seed, "rollback")).play();
 }
 
 class Rollback {
@@ -36,7 +36,7 @@ class Rollback {
       ...drawSettings(dice),
       size,
       replaceAfterMs: undefined,
-      witness: dice.chance(0.3) ? nameOf(dice.below(size)) : undefined,
+      witness: dice.decide("hasWitness", 0.3) ? nameOf(dice.below(size)) : undefined,
       versions: [PROTOCOL_VERSION, PROTOCOL_VERSION],
       quotaBytes: 0,
       backupMs: 0,
@@ -63,9 +63,9 @@ class Rollback {
 
     for (const machine of this.#early) machine.start();
     await this.#until("the earlier snapshots elect no leader", () => site.leaders.length > 0);
-    this.#keys.push(...(await this.#write("after", dice.pick(WRITES))));
+    this.#keys.push(...(await this.#write("after", dice.choose("writesAfterRollback", WRITES))));
     await log.sleep(dice.pick([0, 300, 3000]));
-    if (dice.chance(0.3)) {
+    if (dice.decide("restartsAfterRollback", 0.3)) {
       // They forget what they have only in memory.
       await log.sleep(3000);
       for (const machine of this.#early) machine.stop(dice.chance(0.5));
@@ -93,7 +93,7 @@ class Rollback {
     };
     await log.sleep(dice.below(2000));
     this.#early.forEach(takeSnapshot);
-    await this.#write("between", dice.pick(WRITES));
+    await this.#write("between", dice.choose("writesBetweenSnapshots", WRITES));
     await log.sleep(dice.below(1500));
     this.#late.forEach(takeSnapshot);
     for (const [machine, snapshot] of snapshots) {

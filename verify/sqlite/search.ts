@@ -3,5 +3,11 @@
 
 import type { Search } from "../search/search.js";
 import { runSqlite, SITUATIONS } from "./run.js";
+import { SCENARIOS } from "./sessions/scenarios.js";
 
-export const search: Search = { situations: SITUATIONS, fullCampaign: 100, run: runSqlite };
+export const search: Search = {
+  situations: SITUATIONS,
+  scenarios: SCENARIOS,
+  fullCampaign: 100,
+  run: runSqlite,
+};

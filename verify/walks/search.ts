@@ -6,7 +6,18 @@ import { changingWalkOf, walk, walkOf } from "./walk.js";
 
 export const search: Search = {
   situations: [],
-  fullCampaign: 1500,
+  scenarios: {
+    "rival-leaders": {
+      coups: 6,
+      lateMessages: 6,
+      partialHuddles: [2, 6],
+      crashes: 0,
+      cuts: 0,
+      hidesEnds: false,
+    },
+    "hidden-ends": { hidesEnds: true, hiddenEndChance: [0.015, 0.05], huddles: [2, 6], cuts: 0 },
+  },
+  fullCampaign: 100,
   async run(seed) {
     const lines: string[] = [];
     try {

@@ -69,20 +69,26 @@ export function healForGood(healing: Healing): void {
     return others.every((length) => length === first) && pendingOf(healing, alive).length === 0;
   };
   const levelled = cluster.run(TIMEOUT_MS, isLevel);
-  assert.ok(levelled, `no progress after healing: ${evidence(healing, alive)}`);
+  assert.ok(levelled, `progress: none after healing: ${evidence(healing, alive)}`);
   healing.rot.mustFence(alive, TIMEOUT_MS);
   const first = alive[0]!;
   asked.push({ ...lifeOf(cluster, first), text: "last", read: 0 });
   cluster.propose(first, "last");
   for (const id of alive) asked.push({ ...lifeOf(cluster, id), text: null, read: cluster.read(id) });
   const done = cluster.run(TIMEOUT_MS, () => pendingOf(healing, alive).length === 0);
-  assert.ok(done, `nothing new is done after healing: ${evidence(healing, alive)}`);
+  assert.ok(done, `progress: nothing new is done after healing: ${evidence(healing, alive)}`);
   // A8 must work even if no election happens because of it.
   const isCovering = () =>
     alive.every((id) => !cluster.core(id).state.isVoter || !cluster.core(id).state.acceptor.isFreeFaulty);
-  assert.ok(cluster.run(TIMEOUT_MS, isCovering), `free slots stay faulty: ${evidence(healing, alive)}`);
+  assert.ok(
+    cluster.run(TIMEOUT_MS, isCovering),
+    `progress: free slots stay faulty: ${evidence(healing, alive)}`,
+  );
   cluster.run(1_000);
-  assert.ok(isLevel(), `one leader, and all have executed as much: ${evidence(healing, alive)}`);
+  assert.ok(
+    isLevel(),
+    `progress: the replicas do not stay level under one leader: ${evidence(healing, alive)}`,
+  );
 }
 
 /**

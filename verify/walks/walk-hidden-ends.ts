@@ -30,7 +30,7 @@ export class HiddenEnds {
     this.#cluster = cluster;
     this.#random = random;
     this.#log = log;
-    this.#pace = random.next() < SHARE ? PACES[random.below(PACES.length)]! : 0;
+    this.#pace = random.decide("hidesEnds", SHARE) ? random.choose("hiddenEndChance", PACES) : 0;
     this.victims = new Set();
     const { voters, phase1 } = memberships.first;
     for (let left = voters.length - phase1; left > 0; left -= 1) {

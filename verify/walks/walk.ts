@@ -1,13 +1,12 @@
 // A seeded random walk: any message may be delivered, lost, duplicated or late, replicas crash between any two writes,
 // links break, leaders are deposed and may not notice, and callers propose and read. Then everything heals (E2).
 
-import { Random } from "../../src/base/random.js";
 import { ballotAbove, type ReplicaId } from "../../src/paxos/terms/ballot.js";
 import { type Membership, majorityOf, withWitness } from "../../src/paxos/terms/membership.js";
 import type { CoreSizes } from "../../src/paxos/terms/sizes.js";
 import { sameValue } from "../../src/paxos/terms/value.js";
 import { Cluster } from "../../test/core/cluster.js";
-import { streamOf } from "../dice.js";
+import { Dice, streamOf } from "../dice.js";
 import type { Ghost } from "../sim/observer/ghost.js";
 import { drawReplicaSizes } from "../sizes.js";
 import { type Asked, healForGood, kill, lifeOf } from "./walk-healing.js";
@@ -57,7 +56,7 @@ function sizesOf(seed: number): CoreSizes | undefined {
 
 class Walk {
   readonly cluster: Cluster;
-  readonly random: Random;
+  readonly random: Dice;
   readonly traffic: Traffic;
   readonly log: Log;
   readonly asked: Asked[] = [];
@@ -74,7 +73,7 @@ class Walk {
 
   constructor(options: WalkOptions) {
     const { replicas, learners = 0, seed, trace } = options;
-    this.random = new Random(seed);
+    this.random = new Dice(seed);
     const alpha = [2, 3, 64][this.random.below(3)]!;
     const membership = withWitness(this.#membership(replicas), witnessOf(seed, replicas));
     this.cluster = new Cluster({ replicas, learners, seed, alpha, membership, sizes: sizesOf(seed) });
@@ -99,26 +98,26 @@ class Walk {
 
   #draw(): [number, () => void][] {
     const { traffic, random } = this;
-    const often = (weight: number) => weight * SWARM[random.below(SWARM.length)]!;
-    const crashes = random.below(3);
-    const cuts = random.below(3);
+    const often = (choice: string, weight: number) => weight * random.choose(choice, SWARM);
+    const crashes = random.choose("crashes", [0, 1, 2]);
+    const cuts = random.choose("cuts", [0, 1, 2]);
     return [
       [40, () => this.#move()],
       [21, () => this.#sync()],
       [4, () => this.#tick()],
       [8, () => this.#ask()],
       [2, () => this.#restart()],
-      [often(3), () => traffic.huddle(this.cluster.ids, new Set())],
-      [often(3), () => traffic.huddle(this.#some(), traffic.someKinds())],
-      [often(8), () => this.#coup()],
-      [often(6), () => traffic.comeLate()],
-      [often(2), () => this.#stand()],
-      [often(1), () => this.#dream()],
-      [often(1), () => this.#burst()],
-      [often(1), () => this.#compact()],
-      [often(1), () => this.#install()],
-      [often(0.6), () => this.#transfer()],
-      [often(0.4), () => this.#heal()],
+      [often("huddles", 3), () => traffic.huddle(this.cluster.ids, new Set())],
+      [often("partialHuddles", 3), () => traffic.huddle(this.#some(), traffic.someKinds())],
+      [often("coups", 8), () => this.#coup()],
+      [often("lateMessages", 6), () => traffic.comeLate()],
+      [often("timeouts", 2), () => this.#stand()],
+      [often("dreams", 1), () => this.#dream()],
+      [often("bursts", 1), () => this.#burst()],
+      [often("compactions", 1), () => this.#compact()],
+      [often("installs", 1), () => this.#install()],
+      [often("transfers", 0.6), () => this.#transfer()],
+      [often("healings", 0.4), () => this.#heal()],
       [2 * crashes, () => this.#crash()],
       [cuts, () => this.#cut()],
       [cuts, () => this.#hush()],

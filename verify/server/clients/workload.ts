@@ -90,6 +90,6 @@ export class Workload {
       changeRights: settings.hasUsers ? 14 : 0,
       maintain: 3,
     };
-    await calls[dice.weighted(weights)]();
+    await calls[dice.chooseWeighted("call", weights)]();
   }
 }

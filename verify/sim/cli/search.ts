@@ -11,6 +11,7 @@ import { drawFirst, isDefaultProfile } from "../runs/draw-schedule.js";
 import { FULL_CAMPAIGN, reachable } from "../runs/reachable.js";
 import type { RunResult } from "../runs/run.js";
 import { parseScenario, ScenarioFormatError, scenarioText } from "../runs/scenario-text.js";
+import { SCENARIOS } from "../runs/scenarios.js";
 import type { Schedule } from "../runs/schedule.js";
 import { runSchedule, runSeed, scheduleOf, shrunkScenario } from "./seed-outcome.js";
 import { tellLines } from "./trace-lines.js";
@@ -36,6 +37,7 @@ export function clusterSearch({
   const scheduleFor = (seed: number): Schedule => given ?? scheduleOf(seed, leases);
   return {
     situations: reachable(),
+    scenarios: SCENARIOS,
     fullCampaign: FULL_CAMPAIGN,
     async run(seed) {
       const begun = performance.now();

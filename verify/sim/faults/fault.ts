@@ -1,13 +1,14 @@
 // A fault: something that goes wrong for a while, and what it needs in order to begin and end.
-import type { Random } from "../../../src/base/random.js";
+
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import type { Dice } from "../../dice.js";
 import type { Host } from "../world/host.js";
 import type { World } from "../world/world.js";
 
 /** What a fault gets: the world, its own random generator, and a way to end things later. */
 export interface Scene {
   readonly world: World;
-  readonly random: Random;
+  readonly random: Dice;
   /** How long the fault lasts, in true milliseconds. */
   readonly duration: number;
   /** Replicas whose disk may be damaged; the others keep intact copies. */

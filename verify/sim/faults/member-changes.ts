@@ -22,7 +22,7 @@ const CHANGES: readonly (readonly [what: string, change: Change])[] = [
       if (replaced === null) return null;
       const first = add(scene, replica, replaced.id);
       // Sometimes two operators do the same.
-      const second = scene.random.next() < 0.3 ? add(scene, replica, replaced.id) : null;
+      const second = scene.random.decide("replacesTwice", 0.3) ? add(scene, replica, replaced.id) : null;
       return second === null ? first : Promise.all([first, second]);
     },
   ],
@@ -68,7 +68,11 @@ export const MEMBER_CHANGES: readonly Fault[] = [
       const { world, random } = scene;
       stopRemoved(world);
       const { replica } = someHost(scene, isMember) ?? { replica: null };
-      const [what, change] = CHANGES[random.below(CHANGES.length)]!;
+      const what = random.choose(
+        "memberChange",
+        CHANGES.map(([name]) => name),
+      );
+      const [, change] = CHANGES.find(([name]) => name === what)!;
       const done = replica === null ? null : change(scene, replica, replica.members());
       if (done === null) return false;
       world.changesMembers = true;

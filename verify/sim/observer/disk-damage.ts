@@ -1,10 +1,12 @@
 // Damages written data: flipped bits, and sectors that hold something else or cannot be read until they are written
 // again (PAR, FAST 2018, section 2). It never leaves a sector of zeros at the end of the log, because no log can tell
 // that from a write that never happened.
+
 import type { Random } from "../../../src/base/random.js";
 import type { MemoryDisk } from "../../../src/library/wal/memory-disk.js";
 import { decodePromise } from "../../../src/library/wal/promise-file.js";
 import type { Value } from "../../../src/paxos/terms/value.js";
+import type { Dice } from "../../dice.js";
 
 const SECTOR = 512;
 /** The newest sectors are damaged most often: they hold what no other replica knows yet. */
@@ -13,23 +15,18 @@ const MOST_FLIPS = 8;
 const MOST_SECTORS = 4;
 /** Share of the damage that shows as EIO. The same sectors are hit, and the same data must survive. */
 const UNREADABLE = 0.3;
-/**
- * Taken from low digits of a random number that is drawn anyway, so that all other random choices of a seed stay the
- * same.
- */
-const LATE_DIGITS = 2 ** 20;
 
 /**
  * Damages the log, a snapshot or one copy of the promise, and returns a description for the trace. Null: nothing is
  * written yet.
  */
-export function damage(disk: MemoryDisk, random: Random): string | null {
-  const dice = random.next();
-  const loses = (dice * LATE_DIGITS) % 1 < UNREADABLE;
-  if (dice < 0.15) return hurtPromise(disk, random, loses);
+export function damage(disk: MemoryDisk, random: Dice): string | null {
+  const file = random.chooseWeighted("damagedFile", { promise: 15, snapshot: 20, log: 65 });
+  const loses = random.decide("isUnreadable", UNREADABLE);
+  if (file === "promise") return hurtPromise(disk, random, loses);
   const isSnapshot = (name: string) => /^snapshot-\d+(\.part)?$/.test(name) && disk.bytesOf(name).length > 0;
   const snapshots = disk.names().filter(isSnapshot);
-  if (dice < 0.35 && snapshots.length > 0) {
+  if (file === "snapshot" && snapshots.length > 0) {
     const name = snapshots[random.below(snapshots.length)]!;
     const bytes = disk.bytesOf(name);
     const at = flipBit(bytes, 0, bytes.length, random);
@@ -44,7 +41,7 @@ export function damage(disk: MemoryDisk, random: Random): string | null {
   const bytes = disk.bytesOf(name);
   const used = usedOf(bytes);
   const from = isNew ? Math.max(0, used - NEWEST_SECTORS * SECTOR) : 0;
-  if (random.next() < 0.5) {
+  if (random.decide("flipsBits", 0.5)) {
     // A single damaged record can be assigned to its slots, because the next batch repeats them; with several, the
     // others are lost too.
     const flips = random.next() < 0.5 ? 1 : 1 + random.below(MOST_FLIPS);

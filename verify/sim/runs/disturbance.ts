@@ -1,7 +1,8 @@
 // Carries out a schedule: starts each fault and sends each client request at its time, and keeps track of the faults
 // that are in progress.
-import { Random } from "../../../src/base/random.js";
+
 import type { EventQueue } from "../../../src/testing/virtual/event-queue.js";
+import { Dice } from "../../dice.js";
 import { faultNamed } from "../faults/all-faults.js";
 import type { Client } from "../world/client.js";
 import type { World } from "../world/world.js";
@@ -96,7 +97,7 @@ export class Disturbance {
     if (fault === null) throw new Error(`no fault is named ${name}`);
     const begins = fault.begin({
       world,
-      random: new Random(seed),
+      random: new Dice(seed),
       duration,
       damageable: this.#schedule.damageable,
       later: (ms, task) => this.#later(ms, task),

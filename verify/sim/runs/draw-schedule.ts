@@ -1,9 +1,9 @@
 // Derives a schedule from a seed. Swarm testing (Groce et al., ISSTA 2012): each seed picks its own kinds of faults,
 // pace and keys, so that a run does a lot of a few things.
 
-import { Random } from "../../../src/base/random.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
-import { streamOf } from "../../dice.js";
+import { type Dice, streamOf } from "../../dice.js";
+import { currentScenario } from "../../scenario.js";
 import { ALL_FAULTS } from "../faults/all-faults.js";
 import { DAMAGE_FAULTS } from "../faults/disk-faults.js";
 import { LEASE_FAULTS, QUORUM_CHANGE } from "../faults/lease-faults.js";
@@ -33,7 +33,8 @@ const LONG_VALUE = 2000;
 const SHORT_VALUE = 100;
 /** Operations per second. Normal runs have about ten, busy ones about sixty. */
 const MOST_BY_DEFAULT = 15;
-const FEWEST_KINDS = 4;
+/** So many draws, with repetitions, give a run about half of the kinds of faults. */
+const KIND_DRAWS = 24;
 /** Share of the seeds in which states are corrupted, and the minimum mean time between two attempts. */
 const ROTS = 0.25;
 const ROT_MS = 4000;
@@ -73,22 +74,36 @@ export function drawSchedule(seed: number, length = LENGTH_MS, until = Number.PO
   const goesOn = 3 * length;
   const witness = drawWitness(seed);
   const replicas = witness === 0 ? REPLICAS : witness;
-  const operations = drawOperations(random, Math.min(end + goesOn, until), replicas);
-  const damageable = random.next() < 0.5 ? [1 + random.below(replicas)] : [];
-  const struck = drawFaults(random, end + goesOn, damageable.length > 0);
+  const operations = drawOperations(random.fork("operations"), Math.min(end + goesOn, until), replicas);
+  const damageable = random.decide("damagesDisk", 0.5) ? [1 + random.below(replicas)] : [];
+  const struck = drawFaults(random.fork("faults"), end + goesOn, damageable.length > 0);
   const rot = drawRot(seed, end + goesOn);
   // To tell which state is right, all must be voters.
   const changes = rot.length > 0 ? [] : drawChanges(seed, end + goesOn);
   const faults = [...struck, ...rot, ...changes].sort((a, b) => a.at - b.at);
   const healing = random.below(SEEDS);
   const others = { holders: HOLDERS, watching: WATCHING, repeating: REPEATING, sizes: drawSizesSeed(seed) };
-  return { seed, replicas, witness, damageable, end, goesOn, healing, ...others, faults, operations };
+  const scenario = currentScenario();
+  const fixed = Object.keys(scenario).length > 0 ? { choices: scenario } : {};
+  return {
+    seed,
+    ...fixed,
+    replicas,
+    witness,
+    damageable,
+    end,
+    goesOn,
+    healing,
+    ...others,
+    faults,
+    operations,
+  };
 }
 
 /** 0: this seed has the usual sizes. */
-export function drawSizesSeed(seed: number): number {
+function drawSizesSeed(seed: number): number {
   const random = streamOf(seed, "sizes");
-  return random.next() < SIZES ? 1 + random.below(SEEDS) : 0;
+  return random.decide("hasTinySizes", SIZES) ? 1 + random.below(SEEDS) : 0;
 }
 
 /** The same run with leader leases, and with the faults that are dangerous for them. */
@@ -120,26 +135,22 @@ export function isDefaultProfile({ operations, end }: Schedule): boolean {
   return first.every(({ request }) => request.kind !== "put" || request.value.length <= SHORT_VALUE);
 }
 
-function drawFaults(random: Random, end: number, mayDamage: boolean): FaultLine[] {
-  const apart = [...ROT_FAULTS, ...MEMBER_CHANGES];
-  const others = ALL_FAULTS.filter((fault) => !apart.includes(fault));
-  const usable = mayDamage ? others : others.filter((fault) => !DAMAGE_FAULTS.includes(fault));
-  // Runs with damage always get a lot of it: each fault affects only what it hits, most of which no longer matters.
-  const kinds = usable.flatMap((fault) => {
-    if (DAMAGE_FAULTS.includes(fault)) return [fault, fault];
-    return random.next() < 0.5 ? [fault] : [];
-  });
-  while (kinds.length < FEWEST_KINDS) {
-    const kind = usable[random.below(usable.length)]!;
-    if (!kinds.includes(kind)) kinds.push(kind);
-  }
-  const pace = 500 + random.below(2500);
-  const longest = 200 + random.below(6000);
+function drawFaults(random: Dice, end: number, mayDamage: boolean): FaultLine[] {
+  const apart = [...ROT_FAULTS, ...MEMBER_CHANGES, ...DAMAGE_FAULTS];
+  const others = ALL_FAULTS.filter((fault) => !apart.includes(fault)).map(({ name }) => name);
+  const damages = DAMAGE_FAULTS.map(({ name }) => name);
+  const kinds = [
+    ...new Set(Array.from({ length: KIND_DRAWS }, () => random.choose("fault", others))),
+    // Runs with damage always get a lot of it: each fault affects only what it hits, most of which no longer matters.
+    ...Array.from({ length: mayDamage ? 2 * damages.length : 0 }, () => random.choose("damage", damages)),
+  ];
+  const pace = random.decide("hasFrequentFaults", 0.2) ? 500 + random.below(500) : 1000 + random.below(2000);
+  const longest = (random.decide("hasLongFaults", 0.5) ? 3200 : 200) + random.below(3000);
   const lines: FaultLine[] = [];
   for (let at = BEGIN_MS; ; ) {
     at += Math.ceil(pace * (0.2 + 1.6 * random.next()));
     if (at > end) return lines;
-    const fault = kinds[random.below(kinds.length)]!.name;
+    const fault = random.pick(kinds);
     const duration = 20 + Math.floor(random.next() * random.next() * longest);
     lines.push({ at, fault, duration, seed: random.below(SEEDS) });
   }
@@ -151,7 +162,7 @@ function drawFaults(random: Random, end: number, mayDamage: boolean): FaultLine[
 function drawRot(seed: number, end: number): FaultLine[] {
   const random = streamOf(seed, "rot");
   const lines: FaultLine[] = [];
-  if (random.next() >= ROTS) return lines;
+  if (!random.decide("hasRot", ROTS)) return lines;
   const pace = ROT_MS * (1 + random.below(4));
   for (let at = BEGIN_MS; ; ) {
     at += Math.ceil(2 * pace * random.next());
@@ -165,7 +176,7 @@ function drawRot(seed: number, end: number): FaultLine[] {
 function drawChanges(seed: number, end: number): FaultLine[] {
   const random = streamOf(seed, "member changes");
   const lines: FaultLine[] = [];
-  if (random.next() >= CHANGES) return lines;
+  if (!random.decide("changesMembers", CHANGES)) return lines;
   const pace = CHANGE_MS * (1 + random.below(4));
   for (let at = BEGIN_MS; ; ) {
     at += Math.ceil(2 * pace * random.next());
@@ -178,16 +189,16 @@ function drawChanges(seed: number, end: number): FaultLine[] {
 /** Like `drawRot`. Returns 0 if there is none. */
 function drawWitness(seed: number): ReplicaId {
   const random = streamOf(seed, "witness");
-  return random.next() < WITNESSES ? WITH_WITNESS[random.below(WITH_WITNESS.length)]! : 0;
+  return random.decide("hasWitness", WITNESSES) ? random.choose("membersWithWitness", WITH_WITNESS) : 0;
 }
 
-function drawOperations(random: Random, end: number, replicas: number): OperationLine[] {
+function drawOperations(random: Dice, end: number, replicas: number): OperationLine[] {
   const keys = 2 + random.below(10);
-  const pace = random.next() < 0.05 ? BUSY_MS : PACE_MS;
-  const longest = random.next() < 0.25 ? LONG_VALUE : 0;
+  const pace = random.decide("hasBusyClients", 0.05) ? BUSY_MS : PACE_MS;
+  const longest = random.decide("hasLongValues", 0.25) ? LONG_VALUE : 0;
   const lines: OperationLine[] = [];
   for (let client = 1; client <= CLIENTS; client += 1) {
-    const own = new Random(random.below(SEEDS));
+    const own = random.fork(`client ${client}`);
     const requests = new Requests(`${client}`, own, keys, { longest, refusals: 0.05 });
     for (let at = BEGIN_MS; ; ) {
       at += Math.ceil(2 * pace * own.next());

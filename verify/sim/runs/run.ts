@@ -2,8 +2,8 @@
 // everything else stays faulty, and the core must make progress. At the end, all of it must agree. Source: the two
 // modes of "Paxos Made Live", section 6.
 
-import { Random } from "../../../src/base/random.js";
-import { streamOf } from "../../dice.js";
+import { Dice, streamOf } from "../../dice.js";
+import { inScenario } from "../../scenario.js";
 import { MEMBER_CHANGES } from "../faults/member-changes.js";
 import { REPLAY } from "../faults/network-faults.js";
 import { checkHistory } from "../history/check.js";
@@ -79,7 +79,7 @@ function membersOf({ seed, faults, replicas, witness }: Schedule): Partial<World
   const change = faults.some(({ fault }) => MEMBER_CHANGES.some(({ name }) => name === fault));
   if (witness > 0) return { witness, founders: witness, replicas: change ? WITH_ADDED : replicas };
   return change && replicas === FOUNDERS[0]
-    ? { founders: FOUNDERS[seed % 3]!, replicas: WITH_ADDED }
+    ? { founders: streamOf(seed, "founders").choose("founders", FOUNDERS), replicas: WITH_ADDED }
     : { replicas };
 }
 
@@ -87,7 +87,7 @@ class Run {
   readonly world: World;
   readonly schedule: Schedule;
   /** For the healing and everything after it. */
-  readonly random: Random;
+  readonly random: Dice;
   readonly history: Recorded[] = [];
   readonly clients: Client[];
   readonly watching: readonly WatchingClient[];
@@ -114,7 +114,7 @@ class Run {
       ...traced,
       ...membersOf(schedule),
     });
-    this.random = new Random(schedule.healing ?? 0);
+    this.random = new Dice(schedule.healing ?? 0);
     const clients = schedule.operations.reduce((most, { client }) => Math.max(most, client), replicas);
     this.clients = Array.from({ length: clients }, (_, i) => {
       return new Client({ world: this.world, id: i + 1, history: this.history });
@@ -262,7 +262,12 @@ class Run {
   }
 }
 
-export async function simulate(options: RunOptions): Promise<RunResult> {
+export function simulate(options: RunOptions): Promise<RunResult> {
+  const { choices } = options.schedule;
+  return choices === undefined ? play(options) : inScenario(choices, () => play(options));
+}
+
+async function play(options: RunOptions): Promise<RunResult> {
   const run = new Run(options);
   await run.form();
   if (run.world.violation === null) await run.disturb();

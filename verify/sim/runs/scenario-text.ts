@@ -29,6 +29,7 @@ const LONGEST_MS = 3_600_000;
 const MOST_REPLICAS = 9;
 const LEAST_WITH_WITNESS = 3;
 const MOST_CLIENTS = 100;
+const NO_CHOICES = {};
 
 interface Setting<Value> {
   readonly word: string;
@@ -113,6 +114,13 @@ const SETTINGS: { readonly [Name in keyof Header]: Setting<Header[Name]> } = {
     is: "on",
     absent: false,
   },
+  choices: {
+    word: "choices",
+    text: JSON.stringify,
+    parse: choicesOf,
+    is: 'JSON such as {"isVolatile":true}',
+    absent: NO_CHOICES,
+  },
 };
 const NAMES = Object.keys(SETTINGS) as (keyof Header)[];
 /** The value of this setting may be null; elsewhere, null means that the text is not valid. */
@@ -121,6 +129,14 @@ const isSetting = (name: keyof Header, text: string) => name === "healing" && te
 function wholeOf(text: string): number | null {
   const number = Number(text);
   return /^\d{1,16}$/.test(text) && Number.isSafeInteger(number) ? number : null;
+}
+
+function choicesOf(text: string): Header["choices"] | null {
+  try {
+    return text.startsWith("{") ? JSON.parse(text) : null;
+  } catch {
+    return null;
+  }
 }
 
 function within(number: number | null, least: number, most: number): number | null {
@@ -138,7 +154,7 @@ function listOf(text: string): number[] | null {
 }
 
 export function scenarioText({ schedule, breaks }: Scenario): string {
-  const header: Header = { hasLeaderLease: false, ...schedule };
+  const header: Header = { hasLeaderLease: false, choices: NO_CHOICES, ...schedule };
   const setting = <Name extends keyof Header>(name: Name): string => {
     const { word, text } = SETTINGS[name];
     return `${word.padEnd(9)} ${text(header[name])}`;
@@ -196,10 +212,11 @@ export function parseScenario(text: string): Scenario {
     NAMES.map((name) => [name, setting(SETTINGS[name].word, SETTINGS[name].absent)]),
   );
   const byTime = (a: { at: number }, b: { at: number }) => a.at - b.at;
-  const { hasLeaderLease, ...always } = header as unknown as Header;
+  const { hasLeaderLease, choices, ...always } = header as unknown as Header;
   const schedule = {
     ...always,
     ...(hasLeaderLease && { hasLeaderLease }),
+    ...(choices !== NO_CHOICES && { choices }),
     faults: faults.sort(byTime),
     operations: operations.sort(byTime),
   };

@@ -1,7 +1,9 @@
 // A run's faults and client requests as data. The run does exactly what its schedule says. Everything else that is
 // random comes from generators that the schedule seeds, with one for each fault, so one line can be removed without
 // changing the others.
+
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import type { Scenario } from "../../scenario.js";
 import type { Request } from "../history/operation.js";
 
 /** Times are whole virtual milliseconds since the world began. */
@@ -26,6 +28,8 @@ export interface OperationLine {
 export interface Schedule {
   /** Seeds the random choices of network, disks and clocks. */
   readonly seed: number;
+  /** What the scenario of the seed has fixed. Some of these choices come up only during the run. */
+  readonly choices?: Scenario;
   readonly replicas: number;
   /** The last of the first members, if it is a witness (W1). 0: there is none. */
   readonly witness: ReplicaId;

@@ -42,18 +42,13 @@ const LONG = "links, and one long command";
 
 export type Bottleneck = keyof typeof BOTTLENECKS;
 
-export function hasBusyCluster(seed: number): boolean {
-  return seed % EVERY === 3;
-}
-
 export async function keepBusy(world: World): Promise<void> {
   const { seed } = world.options;
   const { founders: _, witness: __, ...options } = world.options;
-  if (!hasBusyCluster(seed)) return;
   const random = streamOf(seed, "busy cluster");
+  if (!random.decide("hasBusyCluster", 1 / EVERY)) return;
   const names = Object.keys(BOTTLENECKS) as Bottleneck[];
-  // In rotation, so that even a short campaign has several.
-  const bottleneck = names[Math.floor(seed / EVERY) % names.length]!;
+  const bottleneck = random.choose("bottleneck", names);
   world.absorb(await busyCluster({ ...options, seed: random.below(2 ** 32) }, bottleneck));
 }
 

@@ -1,6 +1,6 @@
 // Members never come back, as many as the cluster tolerates. The others must write, read and renew leases, and an
 // operator must be able to replace the missing ones: with a witness, with any quorum sizes, and during a change.
-import type { Random } from "../../../src/base/random.js";
+import type { Dice } from "../../dice.js";
 import type { HealedCore } from "./healed-core.js";
 import { areEnough, survivors } from "./healing.js";
 import { Operator } from "./operator.js";
@@ -18,7 +18,7 @@ const LOSS_CHANCE = 0.4;
 const SIZES_CHANCE = 0.5;
 
 /** The members outside `core` died at the healing, while others were being added and removed. */
-export async function outliveChanges(core: HealedCore, random: Random): Promise<void> {
+export async function outliveChanges(core: HealedCore, random: Dice): Promise<void> {
   const { world } = core;
   core.begin("members die during changes");
   const operator = giveUpOnOthers(core, random);
@@ -31,7 +31,7 @@ export async function outliveChanges(core: HealedCore, random: Random): Promise<
 }
 
 /** One member misses a replacement, and is back only when others have died. */
-export async function outliveLosses(core: HealedCore, random: Random): Promise<void> {
+export async function outliveLosses(core: HealedCore, random: Dice): Promise<void> {
   const { world } = core;
   if (!core.hosts.some(({ isWitness }) => isWitness) && random.next() >= LOSS_CHANCE) return;
   core.begin("members gone for good");
@@ -59,7 +59,7 @@ export async function outliveLosses(core: HealedCore, random: Random): Promise<v
     await serves(core, "after the repair");
 }
 
-function giveUpOnOthers(core: HealedCore, random: Random): Operator {
+function giveUpOnOthers(core: HealedCore, random: Dice): Operator {
   const operator = new Operator(core, random);
   const outside = core.world.ids.filter((id) => !core.hosts.includes(core.world.host(id)));
   for (const id of outside) operator.destroy(id);
@@ -67,7 +67,7 @@ function giveUpOnOthers(core: HealedCore, random: Random): Operator {
 }
 
 /** Any sizes with which the cluster still tolerates a failure. */
-async function changeSizes({ world }: HealedCore, operator: Operator, random: Random): Promise<void> {
+async function changeSizes({ world }: HealedCore, operator: Operator, random: Dice): Promise<void> {
   const { length } = world.ghost.memberships.newest.membership.voters;
   if (length < 4) return;
   const accept = 2 + random.below(length - 2);

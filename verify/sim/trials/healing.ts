@@ -1,7 +1,8 @@
 // Decides what heals after the faults. A core of at least a majority heals, including its damaged disks; everything
 // outside stays cut off, dead, slow or lossy forever ("Paxos Made Live", 6).
-import type { Random } from "../../../src/base/random.js";
+
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import type { Dice } from "../../dice.js";
 import { stopRemoved } from "../faults/member-changes.js";
 import type { World } from "../world/world.js";
 
@@ -31,20 +32,20 @@ const MOST_LOST = 0.3;
 const SLOW_MS = [20, 60] as const;
 
 /** Leaves out replicas whose disk is damaged beyond what they can repair alone, because they refuse to start. */
-export function drawHealing(world: World, random: Random): Healing {
+export function drawHealing(world: World, random: Dice): Healing {
   stopRemoved(world);
   const core = world.ids.filter((id) => !world.host(id).isLost);
   const majority = Math.floor(world.ids.length / 2) + 1;
   // While some states differ, all replicas are needed: a majority must be able to decide which state is right.
   // If the members have changed, a majority of all replicas need not be a quorum.
   const isWhole =
-    random.next() < WHOLE || !world.rot.isOver(world.holdersAmong(core)) || world.changesMembers;
+    random.decide("healsAll", WHOLE) || !world.rot.isOver(world.holdersAmong(core)) || world.changesMembers;
   const size = isWhole ? core.length : majority + random.below(Math.max(1, core.length - majority + 1));
   while (core.length > size) core.splice(random.below(core.length), 1);
   const isDead = random.next() < DEAD_OUTSIDE;
   // Only running replicas: on a slow disk, a start takes as long as there is data to read.
   const running = core.filter((id) => world.host(id).core !== null && !world.host(id).isClosing);
-  const isSlow = random.next() < SLOW_DISK && running.length > 0;
+  const isSlow = random.decide("keepsSlowDisk", SLOW_DISK) && running.length > 0;
   const slowDisk = isSlow ? running[random.below(running.length)]! : 0;
   if (world.changesMembers && isDead && slowDisk === 0) {
     const left = survivors(world, core, random);
@@ -58,7 +59,7 @@ export function drawHealing(world: World, random: Random): Healing {
 export function survivors(
   world: World,
   ids: readonly ReplicaId[],
-  random: Random,
+  random: Dice,
   spared: readonly ReplicaId[] = [],
 ): readonly ReplicaId[] {
   let left = ids;
@@ -79,7 +80,7 @@ export function areEnough({ ghost }: World, ids: readonly ReplicaId[]): boolean 
   });
 }
 
-export function heal(world: World, random: Random, { core, outside, slowDisk }: Healing): void {
+export function heal(world: World, random: Dice, { core, outside, slowDisk }: Healing): void {
   world.tell(0, `replicas ${core.join(", ")} heal; outside: ${outside}; slow disk: ${slowDisk}`);
   world.onDurableSend = () => {};
   for (const host of world.hosts.values()) {

@@ -18,7 +18,7 @@ const SETTLED_MS = 700;
 export async function formInVain(world: World): Promise<void> {
   const { seed } = world.options;
   const { founders: _, witness: __, ...options } = world.options;
-  if (seed % EVERY !== 5) return;
+  if (!streamOf(seed, "lost forming").decide("formsInVain", 1 / EVERY)) return;
   for (let i = 0; i < WORLDS && world.violation === null; i += 1) {
     const random = streamOf(seed, `lost forming ${i}`);
     world.absorb(await formedInVain({ ...options, seed: random.below(2 ** 32), replicas: REPLICAS }, random));

@@ -1,8 +1,9 @@
 // An operator who repairs a cluster by the manual: every member that is gone for good is replaced, in one of the ways
 // that people use. Each request must succeed, and each change must end.
-import type { Random } from "../../../src/base/random.js";
+
 import type { MemberStatus } from "../../../src/library/replica/members/member-status.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
+import type { Dice } from "../../dice.js";
 import { stopRemoved } from "../faults/member-changes.js";
 import type { KvReplica } from "../world/host.js";
 import type { HealedCore } from "./healed-core.js";
@@ -13,11 +14,11 @@ const WAYS = ["replace", "remove, add", "add, remove", "replace twice", "replace
 
 export class Operator {
   readonly #core: HealedCore;
-  readonly #random: Random;
+  readonly #random: Dice;
   /** A member that is down, but will be back; 0: none. */
   away: ReplicaId;
 
-  constructor(core: HealedCore, random: Random) {
+  constructor(core: HealedCore, random: Dice) {
     this.#core = core;
     this.#random = random;
     this.away = 0;
@@ -91,7 +92,7 @@ export class Operator {
     }
     // Only a replacement makes a witness.
     const ways = WAYS.filter((way) => !isWitness || way.startsWith("replace"));
-    const way = ways[this.#random.below(ways.length)]!;
+    const way = this.#random.choose("repair", ways);
     this.#core.world.reach(`repair: ${way}`);
     if (way === "remove, add") await remove();
     const added = await this.add(way.startsWith("replace") ? id : undefined, way !== "replace twice");

@@ -1,9 +1,10 @@
 // Cuts links of a working core so that it stays connected and one replica that can lead still reaches a quorum. The
 // core must commit again, serve clients at every replica with a path to the leader (F28), and keep one leader
 // (OmniPaxos, EuroSys 2023, 2).
-import type { Random } from "../../../src/base/random.js";
+
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import { GOOD_WIRE } from "../../../src/testing/virtual/network.js";
+import type { Dice } from "../../dice.js";
 import type { Host } from "../world/host.js";
 import type { HealedCore } from "./healed-core.js";
 
@@ -28,7 +29,7 @@ interface Shape {
   readonly cutOff: readonly ReplicaId[];
 }
 
-export async function cutPartly(core: HealedCore, random: Random): Promise<void> {
+export async function cutPartly(core: HealedCore, random: Dice): Promise<void> {
   const { world } = core;
   if (!core.isSound || !core.isQuorum(core.hosts)) return;
   const leader = core.leader!;
@@ -47,8 +48,8 @@ export async function cutPartly(core: HealedCore, random: Random): Promise<void>
   await core.levelAgain("links that are back", 3 * T_MS);
 }
 
-function drawShape(core: HealedCore, leader: ReplicaId, random: Random): Shape {
-  const name = SHAPES[random.below(SHAPES.length)]!;
+function drawShape(core: HealedCore, leader: ReplicaId, random: Dice): Shape {
+  const name = random.choose("cut", SHAPES);
   const all = core.hosts.map(({ id }) => id);
   const others = all.filter((id) => id !== leader);
   const hub = others[random.below(others.length)]!;
@@ -92,7 +93,7 @@ function star(hub: ReplicaId, ids: readonly ReplicaId[]): (readonly [ReplicaId, 
 function connected(
   ids: readonly ReplicaId[],
   phase1: number,
-  random: Random,
+  random: Dice,
 ): (readonly [ReplicaId, ReplicaId])[] {
   for (;;) {
     const links = ids.flatMap((a) => ids.filter((b) => a < b && random.next() < 0.5).map((b) => pair(a, b)));

@@ -1,7 +1,7 @@
 // Probes a working core, one after the other: a transfer or an orderly shutdown moves leadership without an outage
 // (F25), broken connections and restarts do not move it (F31, F33), and a crash moves it quickly. Only voters with a
 // state are expected to lead, only replicas with a state to serve clients, and only voters to make a quorum.
-import type { Random } from "../../../src/base/random.js";
+import type { Dice } from "../../dice.js";
 import { crash } from "./crash-probes.js";
 import { damageRecords } from "./damaged-records.js";
 import type { HealedCore } from "./healed-core.js";
@@ -25,17 +25,17 @@ const HIDDEN_CHANCE = 0.3;
 const DAMAGE_CHANCE = 0.3;
 
 /** The probes that end the processes of replicas other than the leader. */
-const ENDING_FOLLOWERS = [anotherWay, hideEnd, damageRecords];
+const ENDING_FOLLOWERS: readonly unknown[] = [anotherWay, hideEnd, damageRecords];
 
 /** The probes that must not wait for a leader lease (R5). */
 const HANDING_OVER: readonly unknown[] = [transfer, orderlyStop];
 
-export async function probe(core: HealedCore, random: Random): Promise<void> {
+export async function probe(core: HealedCore, random: Dice): Promise<void> {
   const steps = [transfer, resetConnections, orderlyStop, crash, crash, anotherWay, leaveVotesBehind];
-  if (random.next() < CUT_CHANCE) steps.push(cutPartly);
-  if (random.next() < HIDDEN_CHANCE) steps.push(hideEnd);
+  if (random.decide("cutsPartly", CUT_CHANCE)) steps.push(cutPartly);
+  if (random.decide("hidesEnd", HIDDEN_CHANCE)) steps.push(hideEnd);
   // Last, because after it disks are known to be damaged, which is an excuse.
-  if (random.next() < DAMAGE_CHANCE) steps.push(damageRecords);
+  if (random.decide("damagesRecords", DAMAGE_CHANCE)) steps.push(damageRecords);
   await awaitSteadyMembers(core);
   // A witness writes so little that a write which its disk has dropped may still be among its last. Then it is lost if
   // its process ends.
@@ -53,7 +53,7 @@ export async function probe(core: HealedCore, random: Random): Promise<void> {
  * F25: leadership moves on request, also to a given replica, in less than T; requests sent meanwhile complete as
  * quickly.
  */
-async function transfer(core: HealedCore, random: Random): Promise<void> {
+async function transfer(core: HealedCore, random: Dice): Promise<void> {
   const { world } = core;
   const leader = core.leader!;
   const others = core.candidatesAmong(core.othersThan(leader));

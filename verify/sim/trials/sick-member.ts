@@ -102,8 +102,8 @@ export function drawCase(random: Random): Case {
 
 export async function outlastSickness(world: World): Promise<void> {
   const { founders: _, witness: __, ...options } = world.options;
-  if (options.seed % EVERY !== 5) return;
   const random = streamOf(options.seed, "sick member");
+  if (!random.decide("hasSickMember", 1 / EVERY)) return;
   world.absorb(await sickMember({ ...options, seed: random.below(2 ** 32) }, drawCase(random)));
 }
 

@@ -129,7 +129,7 @@ export class World {
 
   constructor(options: WorldOptions) {
     this.options = options;
-    this.tailBytes = options.tailBytes ?? TAILS[options.seed % TAILS.length]!;
+    this.tailBytes = options.tailBytes ?? streamOf(options.seed, "log").choose("tailBytes", TAILS);
     this.queue = new EventQueue();
     this.ids = Array.from({ length: options.replicas }, (_, i) => i + 1);
     this.#reached = new Map();
@@ -157,7 +157,8 @@ export class World {
       onDeliver: (from: ReplicaId, to: ReplicaId, message: PeerMessage) => this.#onDeliver(from, to, message),
       reached: (what: string) => this.reach(what),
     };
-    const random = new Random(options.seed);
+    const features = streamOf(options.seed, "features");
+    const random = streamOf(options.seed, "network");
     this.network = new SimNetwork(this.queue, random, this.ids, watch, options.keepsPast);
     this.ghost = new Ghost(new Memberships(withWitness(majorityOf(this.founders), witness), cluster.alpha));
     this.rot = new StateRot(this.ghost);
@@ -177,13 +178,13 @@ export class World {
       // Segments must be small, because even a short tail keeps at least one.
       segmentBytes: Math.min(segmentBytes, this.tailBytes),
       tailBytes: this.tailBytes,
-      isVolatile: options.seed % VOLATILE_EVERY === 0,
+      isVolatile: features.decide("isVolatile", 1 / VOLATILE_EVERY),
       snapshotBytes: SNAPSHOT_BYTES,
       violate: (broken: Error) => this.violate(broken),
       reached: (what: string) => this.reach(what),
       tell: (id: ReplicaId, text: string) => this.tell(id, text),
     };
-    const { isUpgraded = options.seed % UPGRADED_EVERY === 1 } = options;
+    const { isUpgraded = features.decide("isUpgraded", 1 / UPGRADED_EVERY) } = options;
     // Each host has its own random generator, so that events on one do not change what happens to the others.
     this.#newHost = (id) =>
       new Host(id, {

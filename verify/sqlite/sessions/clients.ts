@@ -52,7 +52,7 @@ export class Clients {
     const client = world.client(id);
     const some = (most: number): Statement[] =>
       Array.from({ length: 1 + dice.below(most) }, () => this.#draw(dice.chance(0.7)));
-    const kind = dice.weighted({
+    const kind = dice.chooseWeighted("act", {
       single: 6,
       burst: 2,
       batch: 2,
@@ -73,7 +73,7 @@ export class Clients {
 
   #draw(writes: boolean): Statement {
     const { dice, schema } = this.#stage;
-    if (dice.chance(0.1))
+    if (dice.decide("usesLogTable", 0.1))
       return writes ? plain(`INSERT INTO log VALUES ('${"x".repeat(dice.below(900))}', 0)`) : LOG;
     const statement = drawStatement(dice, schema, writes);
     // When a table has no ids left, SQLite alone may end its transaction.

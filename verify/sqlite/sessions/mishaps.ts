@@ -31,7 +31,8 @@ export async function stageMishaps(stage: Stage, hasOneEngine: boolean): Promise
   if (hasOneEngine) mishaps.set("a damaged replica proposes an entry", proposeFromDamage);
   await world.client(1).execute("CREATE TABLE marks (id INTEGER PRIMARY KEY, name NOT NULL)");
   for (let i = 0; i < PER_RUN; i += 1) {
-    const [situation, mishap] = dice.pick([...mishaps]);
+    const situation = dice.choose("mishap", [...mishaps.keys()]);
+    const mishap = mishaps.get(situation)!;
     const id = dice.pick(IDS);
     const other = dice.pick(IDS.filter((each) => each !== id));
     let isOver = false;
@@ -93,7 +94,8 @@ async function keepStream({ dice, world }: Stage, id: number): Promise<void> {
     "keepsStream: its rowid",
   );
   assert.deepEqual((await idle.execute("PRAGMA foreign_keys")).rows, [[keys]], "keepsStream: its pragma");
-  for (const sql of [WRONG, "COMMIT"]) await assert.rejects(writer.execute(sql), { code: "STREAM_EXPIRED" });
+  for (const sql of [WRONG, "COMMIT"])
+    await assert.rejects(writer.execute(sql), { code: "STREAM_EXPIRED" }, "a lost transaction goes on");
 }
 
 async function giveUp({ dice, world }: Stage, id: number): Promise<void> {
@@ -140,7 +142,11 @@ async function lackRoom({ dice, world }: Stage, id: number): Promise<void> {
   const { durable } = world.replica(dice.pick(IDS)).machine as DatabaseMachine;
   const { room } = durable;
   durable.room = () => 4096;
-  await assert.rejects(world.client(id).batch([WRONG], false), { code: "SQLITE_FULL" });
+  await assert.rejects(
+    world.client(id).batch([WRONG], false),
+    { code: "SQLITE_FULL" },
+    "a migration is accepted without room",
+  );
   durable.room = room;
 }
 

@@ -136,8 +136,8 @@ export class SessionsRun implements Stage {
   #someFault(): Promise<void> {
     const dice: Dice = this.dice;
     if (!injects("the loss of a lock, a link or a replica")) return Promise.resolve();
-    if (dice.chance(0.25)) return this.#loseLocks();
-    if (dice.chance(0.2)) return this.#deposeHolder();
+    if (dice.decide("losesLocks", 0.25)) return this.#loseLocks();
+    if (dice.decide("deposesHolder", 0.2)) return this.#deposeHolder();
     return dice.chance(0.2) ? this.#cutAtCommit() : this.#fault();
   }
 

@@ -2,10 +2,12 @@
 
 import type { Search } from "../../search/search.js";
 import { SessionsRun } from "./run.js";
+import { SCENARIOS } from "./scenarios.js";
 import { SESSION_SITUATIONS } from "./situations.js";
 
 export const search: Search = {
   situations: SESSION_SITUATIONS,
+  scenarios: SCENARIOS,
   fullCampaign: 100,
   async run(seed) {
     const run = new SessionsRun(seed);

@@ -132,6 +132,20 @@ test("full disks pass the turn on, and raise alarms that end with the next backu
   assert.deepEqual(each((member) => member.alarms()).flat(), []);
 });
 
+test("M83 stale: a member takes no backup before it has caught up", async (t) => {
+  const { c, clock, files, nextBackup } = await backedUpCluster([1]);
+  await nextBackup();
+  let catchUp = (): void => {};
+  const caughtUp = new Promise<void>((resolve) => {
+    catchUp = resolve;
+  });
+  t.mock.method(c.replica(1), "catchUp", () => caughtUp);
+  await clock.pass(1.5 * INTERVAL_MS);
+  assert.equal(files.length, 1);
+  catchUp();
+  await nextBackup();
+});
+
 test("without a majority there is no backup, but an alarm", async () => {
   const { clock, files, each, crash, nextBackup } = await backedUpCluster();
   const { id } = await nextBackup();

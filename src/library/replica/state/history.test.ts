@@ -37,7 +37,7 @@ test("a history goes on in the same way after it was saved", () => {
   assert.deepEqual(history.encode(), historyOf(values).encode());
 });
 
-test("a fork at a restart shows in saved histories of any lengths", () => {
+test("G12 no landmarks: a fork at a restart shows in saved histories of any lengths", () => {
   for (const lost of [1, 5000]) {
     for (const since of [1, 5000]) {
       const old = reloaded(historyOf(writes(10 + lost, 1)));

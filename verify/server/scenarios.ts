@@ -1,0 +1,60 @@
+// The scenarios of the search `server`.
+import type { Scenario, Scenarios } from "../scenario.js";
+
+const DISCOVERED: Scenario = { discovers: true, size: 3, replacesAbsent: false };
+/** More empty machines than a new cluster needs run beside the last one that has data. */
+const OUTNUMBERED: Scenario = { ...DISCOVERED, isReckless: true, loss: "pause", outnumbersSurvivor: true };
+
+export const SCENARIOS: Scenarios = {
+  "survivor-is-down": { ...OUTNUMBERED, isSurvivorDown: true },
+  "survivor-disappears": { ...OUTNUMBERED, isSurvivorDown: false },
+  "faults-while-forming": {
+    ...DISCOVERED,
+    isReckless: true,
+    hasSlowDisk: true,
+    lossesAtPledge: 3,
+    loss: ["restart", "moveAll", "wipe"],
+  },
+  "addresses-change-hands": { ...DISCOVERED, hasSpareMachines: true, dns: "true", loss: ["moveAll", "wipe"] },
+  "members-cut-off": {
+    size: 3,
+    discovers: false,
+    hasBackups: true,
+    troubles: 4,
+    trouble: ["isolate", "lag"],
+    loss: "partition",
+    call: ["put", "readWithMaxAge"],
+    hasQuota: false,
+  },
+  "forked-history": {
+    size: 1,
+    hasWitness: false,
+    writesBetweenSnapshots: [2, 5],
+    writesAfterRollback: 40,
+    restartsAfterRollback: true,
+  },
+  "quota-and-retention": { hasQuota: true, hasRetention: true, isReckless: false },
+  "strangers-at-restarts": {
+    ...DISCOVERED,
+    hasUsers: true,
+    isReckless: false,
+    replacesAll: true,
+    loss: ["restart", "wipe"],
+  },
+  "changing-rights": {
+    hasUsers: true,
+    hasUserLimits: false,
+    hasQuota: false,
+    discovers: false,
+    call: ["put", "holdLease", "changeRights"],
+  },
+  "orderly-replacement": {
+    ...DISCOVERED,
+    size: [1, 2],
+    isReckless: false,
+    replacesAll: true,
+    startsNewFirst: true,
+    stopsOldInOrder: true,
+  },
+  "rolling-replacement": { ...DISCOVERED, isReckless: false, replacesAll: true },
+};
