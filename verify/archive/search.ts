@@ -34,11 +34,11 @@ const SUBJECT: Subject = {
 export const search: Search = {
   situations: ARCHIVE_SITUATIONS,
   scenarios: {
-    "long-outage": {
+    "lone-replica-restarts": {
       archivingReplicas: 1,
       holdsNoLog: false,
       keptBackups: 9,
-      archiveFault: "outage",
+      archiveFault: ["crash", "close", "outage"],
       archiveFaultMs: 8000,
     },
     "two-histories": { carelessAct: ["clone", "go back"], keptBackups: 9 },

@@ -11,7 +11,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     find: "isFirst(piece) ? undefined :",
     replace:
       "isFirst(piece) ? undefined : pieces.findLast((each) => each.backup === piece.backup && each.slot < piece.after && !pieces.some(({ id }) => id === piece.parent)) ??",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", check: "a route has every slot up to its end" },
   },
   {
     name: "archive short latest",
@@ -19,7 +19,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/rewind/archive-route.ts`,
     find: "archive.pieces.some(isLater)",
     replace: "false",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", check: "neverSkips" },
   },
   {
     name: "archive twice",
@@ -27,7 +27,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/rewind/replaying.ts`,
     find: "return meta;",
     replace: "return { ...meta, sessions: new Sessions() };",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", check: "gives another state than the cluster had" },
   },
   {
     name: "archive restored",
@@ -42,7 +42,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
         replace: "end.slot <= log.end.slot",
       },
     ],
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", check: "ownChain" },
   },
   {
     name: "archive other past",
@@ -50,7 +50,11 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/backup/archive/chain-writer.ts`,
     find: "await log.hasPassed(end)",
     replace: "end.slot <= log.end.slot",
-    caughtBy: { search: "archive", scenario: "two-histories", check: "" },
+    caughtBy: {
+      search: "archive",
+      scenario: "two-histories",
+      check: "gives another state than the cluster had",
+    },
   },
   {
     name: "archive cleans needed",
@@ -58,7 +62,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/backup/archive/cleaning.ts`,
     find: "(await from.list()).filter",
     replace: "(await from.list()).slice(-1).filter",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", check: "keepsNeededPieces" },
   },
   {
     name: "archive not held",
@@ -66,7 +70,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/replica/state/executed-log.ts`,
     find: "slot <= this.#heldAfter ||",
     replace: "true ||",
-    caughtBy: { search: "archive", scenario: "long-outage", check: "" },
+    caughtBy: { search: "archive", scenario: "lone-replica-restarts", check: "holdsLog" },
   },
   {
     name: "archive early time",
@@ -74,7 +78,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/replica/state/executed-log.ts`,
     find: "time: this.wallNow() + 1",
     replace: "time: this.end?.time ?? this.wallNow()",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", check: "nothingLater" },
   },
   {
     name: "archive unverified",
@@ -82,7 +86,7 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/backup/archive/chain-writer.ts`,
     find: "(await readIntactPiece(place.pieces, named)) === null",
     replace: "false",
-    caughtBy: { search: "archive", check: "" },
+    caughtBy: { search: "archive", check: "cannot reach slot" },
   },
   {
     name: "archive any history",
@@ -90,6 +94,6 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     file: `${LIBRARY}/node/rewind/archive-route.ts`,
     find: "other !== stop.chain &&",
     replace: "false &&",
-    caughtBy: { search: "archive", scenario: "two-histories", check: "" },
+    caughtBy: { search: "archive", scenario: "two-histories", check: "neverSkips" },
   },
 ];

@@ -44,7 +44,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "this.file.last.reset(rowid);",
     replace: "",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "keepsStream" },
   },
   {
     name: "database trial saved",
@@ -53,7 +53,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     find: "commit(held, beforeWriting) {",
     replace:
       "commit(held, beforeWriting) { if (this.#trial) this.file.rows.state.sum = this.#trial.mark.sum; this.#trial = null;",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "queuesWriters" },
   },
   {
     name: "database trial read",
@@ -61,7 +61,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/batch.ts`,
     find: "state.endTrial();",
     replace: "",
-    caughtBy: { search: "sessions", scenario: "reads-beside-transactions", check: "" },
+    caughtBy: { search: "sessions", scenario: "reads-beside-transactions", check: "seesOneState" },
   },
   {
     name: "database stale begin",
@@ -69,7 +69,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/open-transaction.ts`,
     find: "await sessions.access.catchUp();",
     replace: "",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "seesOneState" },
   },
   {
     name: "database stale turn",
@@ -77,7 +77,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${WRITERS}/write-gate.ts`,
     find: "mark > this.#freshMark",
     replace: "false",
-    caughtBy: { search: "sessions", scenario: "deposed-holders", check: "" },
+    caughtBy: { search: "sessions", scenario: "deposed-holders", check: "seesOneState" },
   },
   {
     name: "database stale failure",
@@ -85,7 +85,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/writers.ts`,
     find: "async #isLatest(base) {",
     replace: "async #isLatest(base) { return true;",
-    caughtBy: { search: "sessions", scenario: "deposed-holders", check: "" },
+    caughtBy: { search: "sessions", scenario: "deposed-holders", check: "seesOneState" },
   },
   {
     name: "database commit twice",
@@ -93,7 +93,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/committer.ts`,
     find: "this.#access.replica.propose(bytes)",
     replace: "this.#access.replica.propose(bytes).catch(() => false)",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "keepsRollbacks" },
   },
   {
     name: "database base ignored",
@@ -101,7 +101,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "if (entry.base !== this.commits)",
     replace: "if (false)",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "serializes" },
   },
   {
     name: "database failure forgotten",
@@ -109,7 +109,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${SESSIONS}/open-transaction.ts`,
     find: "throw this.#failure;",
     replace: "this.#failure = null;",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "endsAbandoned" },
   },
   {
     name: "database turn not fenced",
@@ -117,7 +117,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${WRITERS}/write-gate.ts`,
     find: "entry.base !== exclusion.expected",
     replace: "false",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "takesTurns" },
   },
   {
     name: "database no grace",
@@ -125,7 +125,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: `${WRITERS}/lock-keeper.ts`,
     find: "clock.now() + GRACE_MS",
     replace: "0",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "queuesWriters" },
   },
   {
     name: "database begin dropped",
@@ -133,7 +133,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: "src/sqlite/shared/hrana/stream.ts",
     find: "this.#refuseUnfinished(results);",
     replace: ";",
-    caughtBy: { search: "sessions", check: "" },
+    caughtBy: { search: "sessions", check: "refusesCarryOver" },
   },
   {
     name: "database lost transaction resumed",
@@ -173,7 +173,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
     file: STATE,
     find: "mayHaveDroppedKey ||",
     replace: "",
-    caughtBy: { search: "sessions", scenario: "dropped-keys", check: "" },
+    caughtBy: { search: "sessions", scenario: "dropped-keys", check: "checksDroppedKey" },
   },
   {
     name: "database old violations kept",

@@ -10,7 +10,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "entry.base !== id)",
     replace: "false)",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "neverRefuses" },
   },
   {
     name: "pages journal unsynced",
@@ -42,7 +42,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/saved-file.ts`,
     find: "await this.generation.syncNames();",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "is damaged: " },
   },
   {
     name: "pages unchecked",
@@ -50,7 +50,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/files/disk.ts`,
     find: "=== sum)",
     replace: "!== null)",
-    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: ["neverRefuses", "keepsSnapshots"] },
   },
   {
     name: "pages unchecked in worker",
@@ -58,7 +58,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/shared-table.ts`,
     find: " && crc32(into) === sum",
     replace: "",
-    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: ["neverRefuses", "keepsSnapshots"] },
   },
   {
     name: "pages damage kept",
@@ -66,7 +66,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "this.#damaged = state;",
     replace: "",
-    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "is damaged: " },
   },
   {
     name: "pages pinned version dropped",
@@ -74,7 +74,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/unsaved.ts`,
     find: "chain[i + 1]?.version ?? version",
     replace: "each.version + 1",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "keepsSnapshots" },
   },
   {
     name: "pages overwritten",
@@ -82,7 +82,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "await this.#preserve(snapshot, changed);",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "keepsSnapshots" },
   },
   {
     name: "pages truncated",
@@ -90,7 +90,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "range(blockCount(snapshot.size), this.saved.blocks)",
     replace: "[]",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "the block is in the saved file" },
   },
   {
     name: "pages evicted silently",
@@ -98,7 +98,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/pins.ts`,
     find: "if (pin.isEvicted)",
     replace: "if (false)",
-    caughtBy: { search: "pages", scenario: "full-disks", check: "" },
+    caughtBy: { search: "pages", scenario: "full-disks", check: "keepsSnapshots" },
   },
   {
     name: "pages newer in worker",
@@ -106,7 +106,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/shared-table.ts`,
     find: "changedAt > version",
     replace: "false",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "keepsSnapshots" },
   },
   {
     name: "pages replaced under reader",
@@ -114,7 +114,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: " && each.pins.isEmpty",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "a snapshot is released once for each pin" },
   },
   {
     name: "pages chosen is applied",
@@ -122,7 +122,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/proposing/commit.ts`,
     find: 'isApplied ? "applied" : "skipped"',
     replace: '"applied"',
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "tellsOutcome" },
   },
   {
     name: "pages unknown is skipped",
@@ -130,7 +130,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/proposing/commit.ts`,
     find: '{ kind: "unknown", error }',
     replace: '{ kind: "skipped" }',
-    caughtBy: { search: "pages", scenario: "lost-commits", check: "" },
+    caughtBy: { search: "pages", scenario: "lost-commits", check: "tellsOutcome" },
   },
   {
     name: "pages pieces mixed",
@@ -138,7 +138,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/page-state.ts`,
     find: "staged?.id !== entry.id || staged.pieces",
     replace: "staged?.pieces",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "neverRefuses" },
   },
   {
     name: "pages pieces unsaved",
@@ -146,7 +146,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/saved/saved-file.ts`,
     find: "staged !== null && summary.staged !== null",
     replace: "false",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "is damaged: " },
   },
   {
     name: "pages pieces hide later commit",
@@ -154,7 +154,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/unsaved.ts`,
     find: "small.version > large.version",
     replace: "false",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "neverRefuses" },
   },
   {
     name: "pages damage is refusal",
@@ -162,7 +162,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "error instanceof MalformedEntry",
     replace: "true",
-    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "" },
+    caughtBy: { search: "pages", scenario: "damaged-blocks", check: "neverRefuses" },
   },
   {
     name: "pages no pause",
@@ -170,7 +170,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/store.ts`,
     find: "this.pauseAboveBytes = this.sizes.mostUnsavedBytes;",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "boundsMemory" },
   },
   {
     name: "pages truncated shows again",
@@ -178,7 +178,7 @@ const BUGS: readonly Mutant[] = [
     file: `${PAGES}/changes/overlay.ts`,
     find: "layer.floor = Math.min(layer.floor, count);",
     replace: "",
-    caughtBy: { search: "pages", check: "" },
+    caughtBy: { search: "pages", check: "neverRefuses" },
   },
 ];
 
@@ -190,7 +190,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/attempt.ts",
     find: 'outcome.kind === "skipped"',
     replace: "false",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "keepsCommits" },
   },
   {
     name: "pages unknown repeated",
@@ -198,7 +198,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/writers.ts",
     find: "results[index]?.hasCommitted === false",
     replace: "true",
-    caughtBy: { search: "database", scenario: "lost-commits", check: "" },
+    caughtBy: { search: "database", scenario: "lost-commits", check: "commitsOnce" },
   },
   {
     name: "lasting rollback refused",
@@ -206,7 +206,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/lasting-connection.ts",
     find: "this.#expectsRollback = true;",
     replace: "",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "keepsCount" },
   },
   {
     name: "lasting rebuild overtaken",
@@ -214,7 +214,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "rebuild?.beforeStep(attempt.base.id);",
     replace: "",
-    caughtBy: { search: "database", scenario: "slow-rebuilds", check: "" },
+    caughtBy: { search: "database", scenario: "slow-rebuilds", check: "losesNoWrite" },
   },
   {
     name: "pages gone client stays",
@@ -222,7 +222,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/sqlite/shared/hrana/service.ts",
     find: "this.#isClosed || gone?.aborted",
     replace: "this.#isClosed",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "leavesNothing" },
   },
   {
     name: "pages stale read",
@@ -230,7 +230,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/context.ts",
     find: "await this.catchUp();",
     replace: "",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "seesLatest" },
   },
   {
     name: "pages rowid left behind",
@@ -238,7 +238,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/engine/carried-values.ts",
     find: "api.sqlite3_set_last_insert_rowid(db, values.rowid);",
     replace: "",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "likeSqlite" },
   },
   {
     name: "pages trigger unnamed",
@@ -246,7 +246,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/engine/authorizer.ts",
     find: 'if (schema === "main")',
     replace: 'if (schema === "main" && !isIndirect)',
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "namesTables" },
   },
   {
     name: "pages base unconfirmed",
@@ -254,7 +254,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/attempt.ts",
     find: "? this.confirmBase()",
     replace: "? Promise.resolve()",
-    caughtBy: { search: "database", scenario: "commits-in-flight", check: "" },
+    caughtBy: { search: "database", scenario: "commits-in-flight", check: "waitsForBase" },
   },
   {
     name: "pages error unconfirmed",
@@ -262,7 +262,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/session.ts",
     find: "await attempt.confirmBase();",
     replace: ";",
-    caughtBy: { search: "database", scenario: "commits-in-flight", check: "" },
+    caughtBy: { search: "database", scenario: "commits-in-flight", check: "waitsForBase" },
   },
   {
     name: "pages lost link confirmed",
@@ -270,7 +270,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/pages/proposing/chain.ts",
     find: "?.passed.has(links.at(-1).id) === true",
     replace: " !== null",
-    caughtBy: { search: "database", scenario: "commits-in-flight", check: "" },
+    caughtBy: { search: "database", scenario: "commits-in-flight", check: "waitsForBase" },
   },
   {
     name: "pages handover ignored",
@@ -278,7 +278,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/pages/proposing/chain.ts",
     find: "handover?.links ?? this.#links",
     replace: "this.#links",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "failsForReason" },
   },
   {
     name: "pages too old",
@@ -286,7 +286,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/freshness.ts",
     find: "< this.#asOf + this.#maxAgeMs",
     replace: "< this.#asOf + 10 * this.#maxAgeMs",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", scenario: "lost-commits", check: "seesLatest" },
   },
   {
     name: "pages witness not counted",
@@ -302,7 +302,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/live-query.ts",
     find: "seen = version;",
     replace: "seen = replica.isReadable ? pages.current.version : version;",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "missesNoCommit" },
   },
   {
     name: "pages watch view",
@@ -310,7 +310,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/live-query.ts",
     find: "areOrdinary ? named : null",
     replace: "named",
-    caughtBy: { search: "database", check: "" },
+    caughtBy: { search: "database", check: "missesNoCommit" },
   },
   {
     name: "pages watch snapshot",
@@ -318,7 +318,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: `${PAGES}/state/table-changes.ts`,
     find: "this.ofSchema = firstVersion;",
     replace: "this.ofSchema = 1;",
-    caughtBy: { search: "database", scenario: "watch-left-behind", check: "" },
+    caughtBy: { search: "database", scenario: "watch-left-behind", check: "missesNoCommit" },
   },
 ];
 
