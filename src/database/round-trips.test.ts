@@ -73,3 +73,15 @@ test("with maxAgeMs, only the program's own reads take no round trip, even after
     },
     { maxAgeMs: 1000 },
   ));
+
+test("pages too old: a replica that has been cut off for maxAgeMs no longer reads by itself", () =>
+  onCluster(
+    async ({ id, client }, leader, cluster) => {
+      await spread(cluster, leader);
+      cluster.isolate(id);
+      await client.rows(COUNT);
+      await cluster.sleep(1000);
+      await assert.rejects(client.rows(COUNT), { code: "SQLITE_BUSY" });
+    },
+    { maxAgeMs: 1000 },
+  ));

@@ -286,7 +286,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/database/sessions/freshness.ts",
     find: "< this.#asOf + this.#maxAgeMs",
     replace: "< this.#asOf + 10 * this.#maxAgeMs",
-    caughtBy: { search: "database", scenario: "lost-commits", check: "seesLatest" },
+    caughtBy: { tests: "src/database/round-trips.test.ts" },
   },
   {
     name: "pages witness not counted",

@@ -342,7 +342,8 @@ describe("a store that crashes the process that opens it", () => {
       return Number(spawnSync(process.execPath, args, { encoding: "utf8" }).stdout);
     };
     assert.ok(limitWith(9_000) >= 9_000 * 2 ** 20);
-    assert.ok(limitWith(300) < 400 * 2 ** 20);
+    // Each of the two processes adds its young generation, which has 192 MiB on Node.js 24.
+    assert.ok(limitWith(300) < 700 * 2 ** 20);
   });
 });
 
