@@ -29,6 +29,7 @@ test("a change selects the bugs that are planted in its file, listed in it, or c
     changed("verify/dice.ts"),
     MUTANTS.filter(({ caughtBy }) => "search" in caughtBy),
   );
+  assert.deepEqual(searchesOf(changed("test/support/page-cluster.ts")), new Set(["pages", "database"]));
   assert.deepEqual(changed("README.md"), []);
   assert.deepEqual(changed("verify/mutants/removed-mutants.ts"), []);
 });

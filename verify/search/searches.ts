@@ -102,21 +102,21 @@ const SEEDED = {
   },
   "store-crashes": {
     what: "a power failure before each sync of a defragmentation",
-    folders: ["verify/chaos", "verify/crash-states", "test/support"],
+    folders: ["verify/chaos", "verify/crash-states"],
     load: async () => (await import("../crash-states/store/search.js")).search,
     usesRealTime: true,
     suites: { ci: ["--seeds 1-2"], nightly: [newSeeds(50)] },
   },
   database: {
     what: "openDatabase against native SQLite",
-    folders: ["verify/archive", "verify/database", "verify/sqlite", "test/support"],
+    folders: ["verify/archive", "verify/database", "verify/sqlite"],
     load: async () => (await import("../database/sql/search.js")).search,
     needsSqlite: true,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
   pages: {
     what: "its replicated file against an array of bytes",
-    folders: ["verify/database", "test/support"],
+    folders: ["verify/database"],
     load: async () => (await import("../database/pages/search.js")).search,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
@@ -237,6 +237,8 @@ export function seeded(name: SeededName): Seeded {
 /** Whether a file outside src/ can change the runs of a search. All of them use the runner and the dice. */
 export function isPartOfSearch(name: SeededName, path: string): boolean {
   if (path.endsWith(".test.ts")) return false;
+  // The cluster of these searches has checks of its own, and tests share it.
+  if (path.startsWith("test/support/page-")) return seeded(name).folders.includes("verify/database");
   const folders = [...seeded(name).folders, "verify/search"];
   return /^verify\/[^/]+$/.test(path) || folders.some((folder) => path.startsWith(`${folder}/`));
 }
