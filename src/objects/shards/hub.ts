@@ -247,8 +247,14 @@ export class Hub implements HubPort {
   }
 
   /** Such a copy cannot hear what is chosen, so it does not know itself that it is behind. */
-  #isLeaderBlocked({ leader, members }: CopyReport): boolean {
-    return members.some(({ id, node }) => id === leader && this.#blockedNodes.includes(node));
+  #isLeaderBlocked(own: CopyReport): boolean {
+    if (this.#blockedNodes.length === 0) return false;
+    // It stops following a leader behind a slow link (E8), while the other copies may keep that leader.
+    const others = [...this.#reports.values()]
+      .flatMap(({ copies }) => copies)
+      .filter(({ shard, node }) => shard === own.shard && !this.#blockedNodes.includes(node));
+    const leader = [own, ...others].find((copy) => copy.leader !== 0)?.leader;
+    return own.members.some(({ id, node }) => id === leader && this.#blockedNodes.includes(node));
   }
 
   #followBlockedLinks(): void {
@@ -259,7 +265,7 @@ export class Hub implements HubPort {
     const blocked = [...this.#multiplexer.connected].filter(
       (node) => replica.isLinkBlocked(node) || isStillBusy(node),
     );
-    if (String(blocked) === String(this.#blockedNodes)) return;
+    if (blocked.length === 0 && this.#blockedNodes.length === 0) return;
     this.#blockedNodes = blocked;
     this.#reportChanged();
   }
