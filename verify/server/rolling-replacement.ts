@@ -18,8 +18,8 @@ export async function replaceAll(site: Site, operator: Operator): Promise<void> 
   log.tell("-", "all machines are replaced");
   site.dns = dice.pick(["true", "frozen"]);
   for (let hasFailed = false; old.length > 0; ) {
-    const startsFirst = tolerated === 0 || dice.decide("startsNewFirst", 0.5);
-    const isOrderly = tolerated === 0 || dice.decide("stopsOldInOrder", 0.5);
+    const startsFirst = tolerated === 0 || dice.chance(0.5);
+    const isOrderly = tolerated === 0 || dice.chance(0.5);
     const count = 1 + dice.below(Math.min(old.length, startsFirst && isOrderly ? settings.size : tolerated));
     const going = Array.from({ length: count }, () => old.splice(dice.below(old.length), 1)[0]!);
     if (startsFirst) await startNew(site, count, tolerated);

@@ -53,8 +53,6 @@ export const SCENARIOS: Scenarios = {
     size: [1, 2],
     isReckless: false,
     replacesAll: true,
-    startsNewFirst: true,
-    stopsOldInOrder: true,
   },
   "rolling-replacement": { ...DISCOVERED, isReckless: false, replacesAll: true },
 };

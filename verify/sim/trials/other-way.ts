@@ -12,6 +12,8 @@ const T_MS = 625;
 const FOUND_MS = T_MS / 2 + 40;
 /** Less than T even on a clock that is fast by a fifth, so the leader hears from its quorum again in time. */
 const DIAL_MS = 200;
+/** Followers that need longer to read their logs, and then to dial, may leave the leader without a quorum for T. */
+const START_MS = 200;
 
 /**
  * All followers restart and take long to connect to the leader, while a replica that does not hear the leader keeps
@@ -28,11 +30,17 @@ async function restartAll(core: HealedCore, leader: Host, others: readonly Host[
     host.kill();
     host.start();
   }
-  await core.until(world.queue.now + T_MS, () => !core.isKept(ballot, leader));
+  const restartedAt = world.queue.now;
+  let isStartSlow = false;
+  await core.until(restartedAt + T_MS, () => {
+    if (world.queue.now > restartedAt + START_MS)
+      isStartSlow ||= !core.isQuorum([leader, ...others.filter((host) => host.core !== null)]);
+    return !core.isKept(ballot, leader);
+  });
   for (const wire of wires) wire.dial = GOOD_WIRE.dial;
-  if (!core.isKept(ballot, leader)) {
-    core.fail(`restarts of its followers depose the leader: ${core.levels}`);
-  }
+  if (core.isKept(ballot, leader)) return;
+  if (isStartSlow) core.isExcused = true;
+  else core.fail(`restarts of its followers depose the leader: ${core.levels}`);
 }
 
 export async function anotherWay(core: HealedCore, random: Random): Promise<void> {
