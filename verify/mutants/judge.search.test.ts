@@ -16,7 +16,7 @@ test("a bug is caught by its check, and the same run passes once the bug is take
   assert.equal((await control(copy, [verdict], LIMITS)).failure, null);
 });
 
-test("the failure of another check is reported, but is no catch", async () => {
+test("the failure of another check is reported, but does not count", async () => {
   const caughtBy = { search: "walks", check: "persist" } as const;
   const { isCaught, lines } = await judge(copy, { ...bug, caughtBy }, { ...LIMITS, survey: 3 });
   assert.equal(isCaught, false);

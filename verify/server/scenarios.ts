@@ -2,7 +2,7 @@
 import type { Scenario, Scenarios } from "../scenario.js";
 
 const DISCOVERED: Scenario = { discovers: true, size: 3, replacesAbsent: false };
-/** More empty machines than a new cluster needs run beside the last one that has data. */
+/** Only one machine still has data, and there are enough empty ones to form a new cluster. */
 const OUTNUMBERED: Scenario = { ...DISCOVERED, isReckless: true, loss: "pause", outnumbersSurvivor: true };
 
 export const SCENARIOS: Scenarios = {

@@ -246,7 +246,7 @@ export class Hub implements HubPort {
     };
   }
 
-  /** Such a copy cannot hear what is chosen, so it does not know itself that it is behind. */
+  /** Such a copy cannot hear what is chosen, so it cannot tell that it is behind. */
   #isLeaderBlocked(own: CopyReport): boolean {
     if (this.#blockedNodes.length === 0) return false;
     // It stops following a leader behind a slow link (E8), while the other copies may keep that leader.
