@@ -136,13 +136,22 @@ test("shards blocked link: a node is not ready while one long message blocks the
       .map(({ arguments: [, sent] }) => sent)
       .find((sent) => sent.kind === "frame")!;
     network.wire(leader, blocked!.id).bytesPerMs = 100;
-    // It is for no run of any copy, so it only takes up the link, for twelve seconds.
-    hub.send(blocked!.id, { ...frame, toRun: 0, isBulk: false, bytes: new Uint8Array(1_200_000) });
+    // The message is for no run of any copy, so it only takes up the link.
+    const occupyLink = (ms: number): void =>
+      hub.send(blocked!.id, { ...frame, toRun: 0, isBulk: false, bytes: new Uint8Array(100 * ms) });
+    occupyLink(12_000);
     await log.sleep(1000);
     await probe(blocked!);
     await log.sleep(6000);
     await assert.rejects(probe(blocked!), /far behind/);
     await probe(other!);
-    await blocked!.running!.node.ready();
+    // The link stays busy, but calls get through between these shorter messages.
+    await log.sleep(4000);
+    for (let i = 0; i < 25; i += 1) {
+      occupyLink(700);
+      await log.sleep(1000);
+    }
+    occupyLink(700);
+    await probe(blocked!);
   });
 });

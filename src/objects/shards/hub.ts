@@ -30,6 +30,8 @@ import {
 import { Planner } from "./placement/planner.js";
 
 const TICK_MS = 1000;
+/** A link that stays busy counts as blocked for this much longer, or readiness would flap between long messages. */
+const BLOCKED_HOLD_MS = 10_000;
 const RETRY_MS = 100;
 
 export interface HubOptions {
@@ -63,8 +65,8 @@ export class Hub implements HubPort {
   /** While this is `held`, there is a plan, but the hosts have not been given it. */
   #copies: "unplanned" | "held" | "started" = "unplanned";
   #resets = 0;
-  /** The nodes from which nothing has arrived for long, because one message blocks their link. */
-  #blockedNodes: readonly NodeId[] = [];
+  /** The nodes from which nothing has arrived for long, because one message blocks their link, and when that last held. */
+  readonly #blockedAt = new Map<NodeId, number>();
   /** The other nodes lack the newest report. */
   #isReportDue = false;
   /** The parts of this node lack the newest view. */
@@ -248,26 +250,26 @@ export class Hub implements HubPort {
 
   /** Such a copy cannot hear what is chosen, so it cannot tell that it is behind. */
   #isLeaderBlocked(own: CopyReport): boolean {
-    if (this.#blockedNodes.length === 0) return false;
+    if (this.#blockedAt.size === 0) return false;
     // It stops following a leader behind a slow link (E8), while the other copies may keep that leader.
     const others = [...this.#reports.values()]
       .flatMap(({ copies }) => copies)
-      .filter(({ shard, node }) => shard === own.shard && !this.#blockedNodes.includes(node));
+      .filter(({ shard, node }) => shard === own.shard && !this.#blockedAt.has(node));
     const leader = [own, ...others].find((copy) => copy.leader !== 0)?.leader;
-    return own.members.some(({ id, node }) => id === leader && this.#blockedNodes.includes(node));
+    return own.members.some(({ id, node }) => id === leader && this.#blockedAt.has(node));
   }
 
   #followBlockedLinks(): void {
     const { replica } = this.placementGroup;
-    // Otherwise readiness would flap between one long message and the next.
-    const isStillBusy = (node: NodeId): boolean =>
-      this.#blockedNodes.includes(node) && replica.clock.now() - replica.carriedAt(node) < TICK_MS;
-    const blocked = [...this.#multiplexer.connected].filter(
-      (node) => replica.isLinkBlocked(node) || isStillBusy(node),
-    );
-    if (blocked.length === 0 && this.#blockedNodes.length === 0) return;
-    this.#blockedNodes = blocked;
-    this.#reportChanged();
+    const now = replica.clock.now();
+    const wasAnyBlocked = this.#blockedAt.size > 0;
+    for (const [node, blockedAt] of this.#blockedAt) {
+      const isStillBusy = now - replica.carriedAt(node) < TICK_MS;
+      if (!isStillBusy || now - blockedAt > BLOCKED_HOLD_MS) this.#blockedAt.delete(node);
+    }
+    for (const node of this.#multiplexer.connected)
+      if (replica.isLinkBlocked(node)) this.#blockedAt.set(node, now);
+    if (wasAnyBlocked || this.#blockedAt.size > 0) this.#reportChanged();
   }
 
   #sendReport(): void {
