@@ -153,6 +153,14 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     caughtBy: { tests: "src/objects/node/leader/runner.test.ts" },
   },
   {
+    name: "objects reservation unused",
+    what: "an alarm is set aside because a living leader has given up its reservation",
+    file: RUNNER,
+    find: "noteSurvival(draft, this.#reservedTask);",
+    replace: "{}",
+    caughtBy: { tests: "src/objects/node/leader/runner.test.ts" },
+  },
+  {
     name: "objects logged late",
     what: "a logged call runs after the first batch",
     file: LEGACY,

@@ -76,12 +76,21 @@ export function endAttempt({ draft }: Run, source: WorkSource): void {
 
 /** Call this in the batch that reserves time for `task`. */
 export function noteReservation(draft: Draft, task: Task): void {
+  setReserved(draft, task, true);
+}
+
+/** Call this in the batch that ends that reservation. Its leader is alive, even if it has not run `task`. */
+export function noteSurvival(draft: Draft, task: Task): void {
+  setReserved(draft, task, false);
+}
+
+function setReserved(draft: Draft, task: Task, isReserved: boolean): void {
   if (task.kind !== "alarm" && task.kind !== "receive") return;
   const source: WorkSource =
     task.kind === "alarm" ? { kind: "alarm", object: task.due.id } : { kind: "message", object: task.id };
   const id = noteIdOf(source);
   const attempts = noteOf<Attempts>(draft, id);
   if (attempts === null) return;
-  const reservedFor = nextWorkOf(draft, source)?.name ?? null;
+  const reservedFor = isReserved ? (nextWorkOf(draft, source)?.name ?? null) : null;
   draft.put("notes", id, draft.row("notes", id)?.due ?? null, recordOf({ ...attempts, reservedFor }));
 }

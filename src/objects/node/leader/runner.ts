@@ -12,7 +12,7 @@ import { Forgotten } from "../../machine/call-sessions.js";
 import { type Change, Draft } from "../../machine/draft.js";
 import { ObjectFailed } from "../../machine/object-failed.js";
 import type { Objects } from "../../machine/objects.js";
-import { noteReservation } from "../../machine/run/attempts.js";
+import { noteReservation, noteSurvival } from "../../machine/run/attempts.js";
 import { NotRun } from "../../machine/run/run.js";
 import type { Task } from "../../machine/tasks.js";
 import type { GroupLog } from "../calls/group-log.js";
@@ -68,6 +68,8 @@ export class Runner {
   #random: Random | null = null;
   /** This is the last reservation in the log. The wait for another leader's counts from `seenAt`. */
   #reservation = { id: "", seenAt: 0 };
+  /** The last reservation that this runner has proposed is for this task. */
+  #reservedTask: Task | null = null;
   /** Once this is set, no new reservation is made. */
   #isClosing = false;
   /** At most one turn is scheduled at a time. */
@@ -235,7 +237,11 @@ export class Runner {
     const [first] = this.#queue;
     const begun = replica.clock.now();
     const work = (): boolean => {
-      if (isReservation && first !== undefined) noteReservation(draft, first.task);
+      if (this.#hasReservation && this.#reservedTask !== null) noteSurvival(draft, this.#reservedTask);
+      if (isReservation && first !== undefined) {
+        this.#reservedTask = first.task;
+        noteReservation(draft, first.task);
+      }
       return maker.run(this.#queue.slice(0, mostTasks));
     };
     this.#chain = this.#make(maker, work) ? chain : null;
