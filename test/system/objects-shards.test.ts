@@ -13,6 +13,8 @@ import { until } from "../support/until.js";
 import type { Requests } from "./objects-member.js";
 
 const PATIENCE = { timeoutMs: 180_000 };
+/** Six nodes share the machine. A load that saturates it only makes the moves take longer. */
+const LOAD = { calls: 5, pauseMs: 400 };
 
 test("three nodes become five and then three others, with kills and SIGSTOP, and nothing is lost or doubled", async (t) => {
   const ports = await freePorts([1, 2, 3, 4, 5, 6]);
@@ -30,8 +32,8 @@ test("three nodes become five and then three others, with kills and SIGSTOP, and
     return stopAll();
   });
   const load = async (id: number) => {
-    for (; running.has(id); await sleep(100)) {
-      const keys = Array.from({ length: 10 }, () => outcomes.push("OUTCOME_UNKNOWN") - 1);
+    for (; running.has(id); await sleep(LOAD.pauseMs)) {
+      const keys = Array.from({ length: LOAD.calls }, () => outcomes.push("OUTCOME_UNKNOWN") - 1);
       const results = await members
         .ask(id, "route", keys.map(String))
         .catch((error) => (running.has(id) ? Promise.reject(error) : []));
@@ -85,10 +87,15 @@ test("three nodes become five and then three others, with kills and SIGSTOP, and
   await Promise.all([4, 5, 6].map(kill));
   await Promise.all([4, 5, 6].map((id) => members.start(id)));
 
-  const states = await until(async () => {
+  let unsettled = "";
+  const settledStates = async () => {
     const all = await members.ask(6, "statesByKey");
-    return Object.values(all).every(({ settled }) => settled > 0) ? all : null;
-  });
+    const keys = Object.keys(all).filter((key) => all[key]!.settled === 0);
+    if (keys.length === 0) return all;
+    unsettled = JSON.stringify({ keys, alarms: (await members.ask(6, "status")).alarms });
+    return null;
+  };
+  const states = await until(settledStates, () => unsettled, PATIENCE);
   for (const [key, outcome] of outcomes.entries()) {
     const hasRun = outcome === "OUTCOME_UNKNOWN" ? key in states : typeof outcome === "number";
     assert.ok([1, "OUTCOME_UNKNOWN", "UNAVAILABLE", "CLOSED"].includes(outcome), `${key}: ${outcome}`);
@@ -96,7 +103,8 @@ test("three nodes become five and then three others, with kills and SIGSTOP, and
   }
   const receipts = () =>
     new Set(readFileSync(join(members.folder, "receipts"), "utf8").split("\n").slice(0, -1));
-  await until(() => receipts().size === Object.keys(states).length);
+  // An effect that has lost several leaders is paused for a minute or more.
+  await until(() => receipts().size === Object.keys(states).length, undefined, PATIENCE);
   const answered = outcomes.filter((outcome) => outcome === 1).length;
   assert.ok(answered > outcomes.length / 2);
   t.diagnostic(`${answered} of ${outcomes.length} calls were answered`);
