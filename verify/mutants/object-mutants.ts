@@ -156,7 +156,7 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     name: "objects reservation unused",
     what: "an alarm is set aside because a living leader has given up its reservation",
     file: RUNNER,
-    find: "noteSurvival(draft, this.#reservedTask);",
+    find: "noteSurvival(draft, survived);",
     replace: "{}",
     caughtBy: { tests: "src/objects/node/leader/runner.test.ts" },
   },

@@ -1,6 +1,6 @@
 // Finds alarms and messages that kill their leader, which no time limit prevents. A dead leader cannot say why it has
 // died, so it notes in the log what it is about to run, and deletes the note afterwards.
-// Rule: work is set aside only if two leaders have died with no other suspect, the last under a reservation (O12).
+// Rule: work is set aside only if two attempts were lost with no other suspect, the last with its reservation (O12).
 import {
   ATTEMPTS_PREFIX,
   type Attempts,

@@ -68,8 +68,8 @@ export class Runner {
   #random: Random | null = null;
   /** This is the last reservation in the log. The wait for another leader's counts from `seenAt`. */
   #reservation = { id: "", seenAt: 0 };
-  /** The last reservation that this runner has proposed is for this task. */
-  #reservedTask: Task | null = null;
+  /** By the id of their reservation. There may be several, because one that has timed out can still be applied. */
+  readonly #reservedTasks = new Map<string, Task>();
   /** Once this is set, no new reservation is made. */
   #isClosing = false;
   /** At most one turn is scheduled at a time. */
@@ -229,6 +229,7 @@ export class Runner {
     const chain = this.#intactChain ?? this.#newChain(this.#objects.lastBatch?.id ?? "");
     const { draft, generation } = chain;
     const previous = this.#flights.at(-1);
+    const after = previous?.id ?? chain.applied;
     const time = Math.floor(replica.wallNow());
     const now = Math.max(time, previous?.now ?? 0, replica.control?.time?.now() ?? 0);
     const id = this.#newId();
@@ -237,9 +238,10 @@ export class Runner {
     const [first] = this.#queue;
     const begun = replica.clock.now();
     const work = (): boolean => {
-      if (this.#hasReservation && this.#reservedTask !== null) noteSurvival(draft, this.#reservedTask);
+      const survived = this.#reservedTasks.get(after);
+      if (survived !== undefined) noteSurvival(draft, survived);
       if (isReservation && first !== undefined) {
-        this.#reservedTask = first.task;
+        this.#reservedTasks.set(id, first.task);
         noteReservation(draft, first.task);
       }
       return maker.run(this.#queue.slice(0, mostTasks));
@@ -252,7 +254,6 @@ export class Runner {
     const { done, endings, slow } = maker;
     const changes = draft.seal();
     if (done.length + changes.length === 0 && !isReservation && !this.#hasReservation) return;
-    const after = previous?.id ?? chain.applied;
     const { effectCount } = draft;
     // A delta is of no use to a copy that differs, whereas a whole record repairs it.
     const writes = changes.map((change) => writeOf(change, replica.areStatesDivided));
@@ -306,6 +307,7 @@ export class Runner {
     const onApplied = (): void => {
       assert(this.#flights.includes(flight), "the tasks of an applied batch are not queued again (O1)");
       endRound?.();
+      if (!batch.isReservation && this.#reservedTasks.size > 0) this.#reservedTasks.clear();
       chain?.draft.release(changes);
       if (chain !== null) chain.applied = batch.id;
       this.#flights = this.#flights.filter((other) => other !== flight);
