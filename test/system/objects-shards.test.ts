@@ -78,6 +78,11 @@ test("three nodes become five and then three others, with kills and SIGSTOP, and
   await untilHeld([6, 6, 6, 6, 12]);
 
   await start(6);
+  // A node refuses to drain until it is connected to those that will take its shards.
+  for (const id of [1, 2]) {
+    const nodes = async () => (await members.ask(id, "status")).placement!.nodes;
+    await until(async () => (await nodes()).filter(({ isConnected }) => isConnected).length === 6);
+  }
   await kill(3);
   const drains = [1, 2].map((id) => members.ask(id, "drain").then(() => kill(id)));
   const isStaying = ({ name, isDraining }: PlacedNode) => ["n1", "n2"].includes(name) && !isDraining;
