@@ -65,7 +65,7 @@ export class Hub implements HubPort {
   /** While this is `held`, there is a plan, but the hosts have not been given it. */
   #copies: "unplanned" | "held" | "started" = "unplanned";
   #resets = 0;
-  /** The nodes from which nothing has arrived for long, because one message blocks their link, and when that last held. */
+  /** When the link from each of these nodes was last found to be blocked by one long message. */
   readonly #blockedAt = new Map<NodeId, number>();
   /** The other nodes lack the newest report. */
   #isReportDue = false;
