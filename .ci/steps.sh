@@ -34,6 +34,28 @@ step() {
   [ "${KEEP_GOING:-}" = 1 ] || return "$status"
 }
 
+# parallel_steps COUNT FILE: runs each line of the file as a step, so many at a time, and then shows their output.
+parallel_steps() {
+  local folder worker workers=() status=0
+  folder=$(mktemp -d "$scratch/parallel-XXXXXX")
+  for worker in $(seq "$1"); do
+    unclaimed_steps "$2" "$folder" >"$folder/$worker.out" &
+    workers+=($!)
+  done
+  for worker in "${workers[@]}"; do wait "$worker" || status=$?; done
+  cat "$folder"/*.out
+  return "$status"
+}
+
+# A line belongs to the worker that makes its directory.
+unclaimed_steps() {
+  local number=0 command
+  while read -r -u 3 -a command; do
+    number=$((number + 1))
+    if mkdir "$2/$number" 2>/dev/null; then step "${command[@]}"; else [ -d "$2/$number" ]; fi
+  done 3<"$1"
+}
+
 # begin NAME NICENESS COMMAND...: runs it in the background, in a process group of its own. `finish` shows its output.
 begin() {
   set -m

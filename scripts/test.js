@@ -1,5 +1,6 @@
 // Runs the compiled tests of a suite: `--quick` (the default), `--system`, `--search`, `--tools` or `--nightly`. With
-// words, it runs the tests whose path contains one of them, from any suite unless one is named.
+// words, it runs the tests whose path contains one of them, from any suite unless one is named. With `--except`, it
+// runs the other tests of the suite.
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
@@ -97,12 +98,14 @@ function onNewerNode(module, path) {
 process.chdir(dirname(dirname(fileURLToPath(import.meta.url))));
 const args = process.argv.slice(2);
 const suite = SUITES.find((name) => args.includes(`--${name}`));
-const words = args.filter((word) => word !== `--${suite}`);
+const isInverted = args.includes("--except");
+const words = args.filter((word) => word !== `--${suite}` && word !== "--except");
+const isAnySuite = suite === undefined && words.length > 0 && !isInverted;
 const chosen = readdirSync("dist", { recursive: true })
   .map((name) => join("dist", name).replaceAll(sep, "/"))
   .filter((file) => file.endsWith(".test.js"))
-  .filter((file) => suiteOf(file) === (suite ?? "quick") || (suite === undefined && words.length > 0))
-  .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
+  .filter((file) => isAnySuite || suiteOf(file) === (suite ?? "quick"))
+  .filter((file) => words.length === 0 || words.some((word) => file.includes(word)) !== isInverted)
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 if (chosen.length === 0) {
   console.error(

@@ -22,8 +22,9 @@ jobs:
           [
             lint,
             quick,
-            sqlite,
+            versions,
             system,
+            guides,
             etcd,
             programs,
             release,

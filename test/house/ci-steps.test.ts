@@ -26,6 +26,7 @@ test("the first failure ends the run, wherever it is", async () => {
   for (const script of [
     "step false",
     "two() { false; true; }; step two",
+    `printf 'true\\nfalse\\ntrue\\n' >$scratch/list; begin job 0 parallel_steps 2 $scratch/list; finish job`,
     "two() { step false; step true; }; begin job 0 two; finish job",
     `part_one() { while kill -0 $! 2>/dev/null; do sleep 0.01; done; }; begin job 0 step false; run_part one`,
   ]) {
@@ -47,4 +48,11 @@ test("with KEEP_GOING, the steps after a failure run, and the run still fails", 
     const [status, summary] = await runSteps(`KEEP_GOING=1; ${script}; step echo pass 1`);
     assert.deepEqual([status, summary], [1, "1 passed, 1 failed"], script);
   }
+});
+
+test("each of several parallel steps runs once", async () => {
+  const [status, summary] = await runSteps(
+    "printf 'echo pass %s\\n' 1 10 100 1000 >$scratch/list; parallel_steps 3 $scratch/list",
+  );
+  assert.deepEqual([status, summary], [0, "1111 passed, 0 failed"]);
 });

@@ -183,22 +183,25 @@ test("docs/internals/protocol.md names an existing test for each claim of the le
     assert.ok(readText(path!).includes(`test("${claim}: `), `${claim}: ${path}`);
 });
 
-test("CI runs every command of `npm run test:all`, and no search is smaller there", () => {
+test("the parts of CI have every command of `npm run test:all`, and no search is smaller there", () => {
   const { scripts } = manifest;
   const commands = scripts["test:all"]!.replace("npm run test:search", scripts["test:search"]!).split(" && ");
   const lines = readText(".ci/run").replace(/^#.*/gm, "");
   // `verify/search/searches.test.ts` has the suites.
   for (const command of commands.filter((each) => !each.includes("--suite")))
-    assert.match(lines, new RegExp(`${command}(?: -- --quick)?$`, "m"));
+    assert.match(lines, new RegExp(`${command}(?: -- --quick| -- --except .*)?$`, "m"));
+  for (const [, command, words] of lines.matchAll(/step (.*) --except (.*)/g))
+    assert.ok(lines.includes(`step ${command} ${words}\n`), `no part runs ${words}`);
 });
 
-test("a whole run of CI and the hosted workflow both have every part of .ci/run", () => {
+test("every part of .ci/run is a job of the hosted workflow, and runs by default or else at night", () => {
   const script = readText(".ci/run");
   const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
   assert.ok(script.includes(`PARTS=(${parts.join(" ")})`));
   const jobs = /part:\s*\[([^\]]*)\]/.exec(readText(".github/workflows/tests.yaml"))![1]!;
   assert.deepEqual(jobs.match(/\w+/g), parts);
-  const whole = /^whole_run\(\) \{$.*?^\}/ms.exec(script)![0];
-  for (const part of parts)
-    assert.match(whole, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
+  const atNight = /^\.ci\/run (.*)/m.exec(readText(".ci/nightly"))![1]!.split(" ");
+  const byDefault = /^default_run\(\) \{$.*?^\}/ms.exec(script)![0];
+  for (const part of parts.filter((name) => !atNight.includes(name)))
+    assert.match(byDefault, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
 });

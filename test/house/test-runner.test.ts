@@ -8,7 +8,7 @@ import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 
 /** Each file has one test with the given body. */
-function runTests(bodies: Record<string, string>): ReturnType<typeof run> {
+function runTests(bodies: Record<string, string>, ...args: string[]): ReturnType<typeof run> {
   const cwd = scratchFolder();
   for (const name of ["scripts", "package.json"])
     cpSync(join(ROOT, name), join(cwd, name), { recursive: true });
@@ -19,7 +19,7 @@ function runTests(bodies: Record<string, string>): ReturnType<typeof run> {
     writeFileSync(join(cwd, `dist/${name}.test.js`), text);
   }
   // With this variable, a nested test run would report to this one.
-  return run(process.execPath, ["scripts/test.js"], { cwd, env: { NODE_TEST_CONTEXT: undefined } });
+  return run(process.execPath, ["scripts/test.js", ...args], { cwd, env: { NODE_TEST_CONTEXT: undefined } });
 }
 
 test("one summary has the quick tests of both versions of Node.js, with the reason for each failure", async () => {
@@ -38,4 +38,9 @@ test("a test process that dies on the newer Node.js fails the run", async () => 
   const { status, stdout } = await runTests({ sqlite: 'process.kill(process.pid, "SIGKILL");' });
   assert.equal(status, 1);
   assert.match(stdout, /\bfail 1\b/);
+});
+
+test("--except runs the rest of one suite", async () => {
+  const { stdout } = await runTests({ kept: "", "kept.nightly": "", guide: "" }, "--except", "guide");
+  assert.deepEqual(stdout.match(/(?<=✔ )\S+/g), ["kept"]);
 });

@@ -6,7 +6,7 @@ import { isPartOfSearch } from "../search/searches.js";
 import { catcherOf, groupsOf } from "./judge.js";
 import { editsOf, type Mutant } from "./mutant.js";
 
-const SAMPLE_STEP = 16;
+const SAMPLE_STEP = 32;
 const LIST_OF_BUGS = /^verify\/mutants\/[\w-]+-mutants\.ts$/;
 
 /** M13 selects M13 and all its variants, and the name of a search all that it must catch. */

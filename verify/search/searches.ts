@@ -127,10 +127,10 @@ const SEEDED = {
     needsSqlite: true,
     suites: {
       check: ["--seeds 1-10"],
-      ci: ["--seeds 1-50"],
+      ci: ["--seeds 1-20"],
       "ci-node22": ["--seeds 101-110"],
       "ci-better-sqlite3": ["--seeds 131-140"],
-      nightly: ["--seeds 51-160", newSeeds(2000)],
+      nightly: ["--seeds 21-160", newSeeds(2000)],
       "nightly-better-sqlite3": [newSeeds(500)],
     },
   },
