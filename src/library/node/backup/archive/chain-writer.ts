@@ -16,8 +16,11 @@ import { chainPrefix, namedPiece, piecesNamed } from "./piece-names.js";
 import type { PieceStore } from "./piece-store.js";
 import { readIntactPiece } from "./piece-store.js";
 
-/** The newest backup has no chain while it is being finished, or if its member has crashed just then. */
-const SEARCHED_BACKUPS = 2;
+/**
+ * A backup has no chain while it is being finished, or if its member has stopped just then, which can happen several
+ * times in a row. Each costs a listing, so not all are searched.
+ */
+const SEARCHED_BACKUPS = 8;
 
 /** Where a cluster's chains are, as of the moment when it was opened. */
 export interface ArchivePlace {
