@@ -100,9 +100,10 @@ export class Rewinds {
         kind: "slot",
         slot: dice.chance(0.3) ? end.slot : between(start.slot, end.slot),
       });
+      // A piece that was archived after a restart has the time of that start, which its chain may not have reached.
       const time = dice.chance(0.5)
         ? between(start.time, end.time)
-        : Math.max(start.time, dice.pick(pieces).time - dice.below(300));
+        : Math.max(start.time, Math.min(dice.pick(pieces).time, end.time) - dice.below(300));
       await this.#rewind(files, chain, { kind: "time", time });
     }
     if (busy.length > 0) await this.#losePiece(intact, dice.pick(busy));
