@@ -208,10 +208,11 @@ export class Archiver {
     // The record of the cluster's backups must be current.
     await catchUp();
     const place = await open(this.#stopping.signal);
-    this.#writer = await ChainWriter.resume(place, log, this.#writer?.end, catchUp);
-    this.#connectedAt = clock.now();
     const backup = this.#newBackup;
-    if (backup !== null && backup.name === place.backups.at(-1)?.name) await this.#beginChain(place, backup);
+    const isBeforeNewChain = backup !== null && backup.name === place.backups.at(-1)?.name;
+    this.#writer = await ChainWriter.resume(place, log, this.#writer?.end, catchUp, { isBeforeNewChain });
+    this.#connectedAt = clock.now();
+    if (isBeforeNewChain) await this.#beginChain(place, backup);
     this.#newBackup = null;
     // A chain is of no use if the slots after it are gone.
     await this.#appendUpTo(this.#endSlot, 0);

@@ -7,7 +7,7 @@ import { inDirectory } from "../in-directory.js";
 import { backupName } from "../names.js";
 import { type ArchivePlace, ChainWriter } from "./chain-writer.js";
 
-test("a chain is continued although several later backups have none", async () => {
+test("behind several backups without a chain, an old one is continued only up to a new one", async () => {
   const owner = { series: "aaaaaaaa", replica: 1 };
   const backups = [1000, 2000, 3000, 4000].map((at) => ({
     ...owner,
@@ -23,6 +23,8 @@ test("a chain is continued although several later backups have none", async () =
   };
   const log = { hasPassed: async () => true } as unknown as ExecutedLog;
   const begun = await ChainWriter.begin(place, log, backups[0]!.name, { slot: 1, sum: 1, time: 1000 });
-  const resumed = await ChainWriter.resume(place, log, undefined, async () => {});
-  assert.equal(resumed?.end.name, begun.end.name);
+  const resume = (isBeforeNewChain: boolean) =>
+    ChainWriter.resume(place, log, undefined, async () => {}, { isBeforeNewChain });
+  assert.equal((await resume(true))?.end.name, begun.end.name);
+  assert.equal(await resume(false), null);
 });

@@ -16,11 +16,10 @@ import { chainPrefix, namedPiece, piecesNamed } from "./piece-names.js";
 import type { PieceStore } from "./piece-store.js";
 import { readIntactPiece } from "./piece-store.js";
 
-/**
- * A backup has no chain while it is being finished, or if its member has stopped just then, which can happen several
- * times in a row. Each costs a listing, so not all are searched.
- */
-const SEARCHED_BACKUPS = 8;
+/** The newest backup has no chain while it is being finished, or if its member has crashed just then. */
+const SEARCHED_BACKUPS = 2;
+/** An older chain may be deleted next, so it is only continued up to a new one, to leave no gap. */
+const SEARCHED_BEFORE_NEW_CHAIN = 8;
 
 /** Where a cluster's chains are, as of the moment when it was opened. */
 export interface ArchivePlace {
@@ -67,8 +66,10 @@ export class ChainWriter {
     log: ExecutedLog,
     own: NamedPiece | undefined,
     catchUp: () => Promise<void>,
+    { isBeforeNewChain }: { readonly isBeforeNewChain: boolean },
   ): Promise<ChainWriter | null> {
-    for (const { name } of place.backups.slice(-SEARCHED_BACKUPS).reverse()) {
+    const searched = isBeforeNewChain ? SEARCHED_BEFORE_NEW_CHAIN : SEARCHED_BACKUPS;
+    for (const { name } of place.backups.slice(-searched).reverse()) {
       if (isEncryptedName(name) !== place.isEncrypted) return null;
       const end = await intactEnd(place.pieces, name, own);
       if (end === undefined) continue;
