@@ -47,10 +47,12 @@ parallel_steps() {
   return "$status"
 }
 
-# A line belongs to the worker that makes its directory.
+# A line belongs to the worker that makes its directory. A worker ends at the last line or at a failure, and then no
+# other takes a further line.
 unclaimed_steps() {
   local number=0 command
-  while read -r -u 3 -a command; do
+  trap "touch '$2/ended'" EXIT
+  while [ ! -e "$2/ended" ] && read -r -u 3 -a command; do
     number=$((number + 1))
     if mkdir "$2/$number" 2>/dev/null; then step "${command[@]}"; else [ -d "$2/$number" ]; fi
   done 3<"$1"
