@@ -150,7 +150,9 @@ function upgradeLeftBehind(cluster: ShardCluster, since: Map<ShardMachine, numbe
   const { log, settings } = cluster.site;
   for (const machine of cluster.machines) {
     if (machine.id === 0 || machine.version === settings.versions[1]) continue;
-    const isRemoved = cluster.serving.some(({ node }) => node.members().every(({ id }) => id !== machine.id));
+    // A node that has not joined yet lists only itself, with the id 0.
+    const joined = cluster.serving.filter(({ node }) => node.members().some(({ id }) => id !== 0));
+    const isRemoved = joined.some(({ node }) => node.members().every(({ id }) => id !== machine.id));
     if (!isRemoved) continue;
     const first = since.get(machine) ?? log.now;
     since.set(machine, first);
