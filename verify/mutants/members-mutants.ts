@@ -70,7 +70,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/meta.ts",
     find: "if (periods !== undefined) {",
     replace: "if (false) {",
-    caughtBy: { search: "cluster", scenario: "changing-members", check: "p2c" },
+    caughtBy: { search: "cluster", scenario: "changing-members", check: "progress" },
   },
   {
     name: "A8 read",
