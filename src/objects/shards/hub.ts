@@ -248,7 +248,7 @@ export class Hub implements HubPort {
     };
   }
 
-  /** Such a copy cannot hear what is chosen, so it cannot tell that it is behind. */
+  /** A copy gets no updates over a blocked link to its leader, so it cannot detect its own lag. */
   #isLeaderBlocked(own: CopyReport): boolean {
     if (this.#blockedAt.size === 0) return false;
     // It stops following a leader behind a slow link (E8), while the other copies may keep that leader.

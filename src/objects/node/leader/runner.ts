@@ -68,7 +68,7 @@ export class Runner {
   #random: Random | null = null;
   /** This is the last reservation in the log. The wait for another leader's counts from `seenAt`. */
   #reservation = { id: "", seenAt: 0 };
-  /** By the id of their reservation. There may be several, because one that has timed out can still be applied. */
+  /** Maps reservation ids to tasks. A timed-out reservation can still be applied, so several may be pending. */
   readonly #reservedTasks = new Map<string, Task>();
   /** Once this is set, no new reservation is made. */
   #isClosing = false;
