@@ -15,7 +15,7 @@ export async function embedEngine(source) {
   embed("engine/binary.js", "SQLITE_BASE64", readFileSync(BINARY, "base64"));
   const { outputFiles } = await build({
     absWorkingDir: resolve(source),
-    entryPoints: ["database/threads/worker.js"],
+    entryPoints: ["database/worker/main.js"],
     bundle: true,
     format: "iife",
     platform: "node",
@@ -23,6 +23,6 @@ export async function embedEngine(source) {
     logLevel: "warning",
     write: false,
   });
-  embed("threads/worker-source.js", "WORKER_SOURCE", outputFiles[0].text);
+  embed("replica/workers/worker-source.js", "WORKER_SOURCE", outputFiles[0].text);
   return [BINARY];
 }

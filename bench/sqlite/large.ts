@@ -2,7 +2,7 @@
 import { copyFileSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { pagesFolder } from "../../src/database/pages/files/node-disk.js";
+import { pagesFolder } from "../../src/database/blocks/files/node-disk.js";
 import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
 import { ormPackages } from "../../test/orms/packages.js";
 import { freePorts } from "../../test/support/free-port.js";

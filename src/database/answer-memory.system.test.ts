@@ -7,8 +7,8 @@ import { until } from "../../test/support/until.js";
 import { numbers, onCluster, TIMEOUTS } from "./cluster-for-tests.js";
 import { MemoryBudget } from "./engine/memory-budget.js";
 import { openDatabase } from "./index.js";
-import { processBudget } from "./threads/node-threads.js";
-import { plainQuery } from "./threads/runner.js";
+import { processBudget } from "./replica/workers/node-threads.js";
+import { plainQuery } from "./tasks/runner.js";
 
 const TOTAL = 8 << 20;
 const LARGE = "SELECT randomblob(500000)";

@@ -1,9 +1,9 @@
 // What a port tells its clients, whose next request may reach another replica.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { checkListenOptions } from "../sqlite/shared/api/listen-options.js";
-import { TestStream } from "../sqlite/shared/hrana/client-for-tests.js";
-import { HranaService } from "../sqlite/shared/hrana/service.js";
+import { checkListenOptions } from "../sql/api/listen-options.js";
+import { TestStream } from "../sql/hrana/client-for-tests.js";
+import { HranaService } from "../sql/hrana/service.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
 
 const OWN = "https://db-1:8080";

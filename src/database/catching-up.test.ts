@@ -8,7 +8,7 @@ import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { until } from "../../test/support/until.js";
 import { numbers, onCluster } from "./cluster-for-tests.js";
 import { openDatabase } from "./index.js";
-import { PageStore } from "./pages/store.js";
+import { PageStore } from "./replica/pages/store.js";
 
 const ROWS = 30;
 const COPY_BYTES = ROWS * 100_000;

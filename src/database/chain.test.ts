@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
-import { watch } from "./sessions/live-query.js";
+import { watch } from "./replica/sessions/live-query.js";
 
 const SCHEMA = "CREATE TABLE t (id INTEGER PRIMARY KEY)";
 

@@ -1,12 +1,12 @@
 // The sessions of `openDatabase` on replicas in virtual time.
 import { PageCluster, type PageLife } from "../../test/support/page-cluster.js";
 import { Random } from "../base/random.js";
-import { TestClient } from "../sqlite/shared/hrana/client-for-tests.js";
-import { HranaService } from "../sqlite/shared/hrana/service.js";
-import { PAGE_SIZES } from "./pages/sizes.js";
-import type { SessionTimeouts } from "./sessions/context.js";
-import { Sessions } from "./sessions/sessions.js";
-import { SimulatedThreads } from "./threads/threads-for-tests.js";
+import { TestClient } from "../sql/hrana/client-for-tests.js";
+import { HranaService } from "../sql/hrana/service.js";
+import { PAGE_SIZES } from "./blocks/sizes.js";
+import type { SessionTimeouts } from "./replica/sessions/context.js";
+import { Sessions } from "./replica/sessions/sessions.js";
+import { SimulatedThreads } from "./replica/workers/threads-for-tests.js";
 
 export const TIMEOUTS = { busyTimeoutMs: 15_000, idleTransactionMs: 5000, statementTimeoutMs: 100 };
 export const ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";

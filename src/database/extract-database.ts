@@ -1,9 +1,9 @@
 // Turns a backup into an ordinary SQLite file.
 import { withBackup } from "../library/for-products/storage.js";
+import { writeNewFile } from "../sql/files/new-file.js";
 import { extractDatabase as extractOtherForm } from "../sqlite/shared/extract-database.js";
-import { writeNewFile } from "../sqlite/shared/files/new-file.js";
-import { ChunkReader } from "./pages/files/chunk-reader.js";
-import { plainFileIn, SNAPSHOT_MARK } from "./pages/state/snapshot-format.js";
+import { ChunkReader } from "./blocks/files/chunk-reader.js";
+import { plainFileIn, SNAPSHOT_MARK } from "./replica/pages/state/snapshot-format.js";
 
 /**
  * Writes the database in `backup`, a file with the pieces of `snapshot()`, to the new file `path`. It also takes the

@@ -6,10 +6,10 @@ import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { storageContract } from "../library/replica/custom/storage.js";
-import { TestClient } from "../sqlite/shared/hrana/client-for-tests.js";
+import { TestClient } from "../sql/hrana/client-for-tests.js";
 import { numbers } from "./cluster-for-tests.js";
-import { storageInMemory } from "./in-memory.js";
 import { extractDatabase, openDatabase } from "./index.js";
+import { storageInMemory } from "./replica/in-memory.js";
 
 async function opened(t: TestContext, restore?: string) {
   const database = openDatabase({ dataDir: ":memory:", restore });

@@ -1,7 +1,7 @@
 // `synod/database`: SQLite as it is, replicated by its pages, for any ORM.
 
-export type { DatabaseListener, ListenOptions } from "../sqlite/shared/api/listen-options.js";
-export type { DatabaseFetch } from "../sqlite/shared/hrana/fetch-type.js";
+export type { DatabaseListener, ListenOptions } from "../sql/api/listen-options.js";
+export type { DatabaseFetch } from "../sql/hrana/fetch-type.js";
 export { extractDatabase } from "./extract-database.js";
 export {
   type DatabaseOptions,
@@ -17,7 +17,7 @@ export type {
   Sqlite3Module,
   Sqlite3Queries,
   Sqlite3Statement,
-} from "./sqlite3/api.js";
-export { kyselyDialect } from "./sqlite3/kysely.js";
-export { typeormSource } from "./sqlite3/typeorm.js";
-export type { DatabaseWatchOptions } from "./watch-options.js";
+} from "./program/sqlite3/api.js";
+export { kyselyDialect } from "./program/sqlite3/kysely.js";
+export { typeormSource } from "./program/sqlite3/typeorm.js";
+export type { DatabaseWatchOptions } from "./program/watch-options.js";

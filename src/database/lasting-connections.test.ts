@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import { onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
-import { sqlite3Of } from "./sqlite3/module.js";
-import { query } from "./sqlite3/pool.js";
+import { sqlite3Of } from "./program/sqlite3/module.js";
+import { query } from "./program/sqlite3/pool.js";
 
 const TABLE = "CREATE TABLE t (a)";
 const INSERT = "INSERT INTO t VALUES (1)";

@@ -12,7 +12,7 @@ import { freePort } from "../../test/support/free-port.js";
 import { start } from "../../test/support/process.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { until } from "../../test/support/until.js";
-import { TestClient } from "../sqlite/shared/hrana/client-for-tests.js";
+import { TestClient } from "../sql/hrana/client-for-tests.js";
 import { ENDLESS } from "./cluster-for-tests.js";
 import { type DatabaseOptions, extractDatabase, openDatabase } from "./index.js";
 

@@ -16,34 +16,30 @@ import {
   type ReplicaOptions,
   startReplica,
 } from "../library/for-products/replicas.js";
-import { facadeOf } from "../sqlite/shared/api/facade.js";
-import {
-  type DatabaseListener,
-  type ListenOptions,
-  wholeNumber,
-} from "../sqlite/shared/api/listen-options.js";
-import { fetchOf } from "../sqlite/shared/hrana/fetch.js";
-import type { DatabaseFetch } from "../sqlite/shared/hrana/fetch-type.js";
-import { IN_MEMORY, replicaInMemory } from "./in-memory.js";
-import { Listeners } from "./listeners.js";
-import { isLone, LONE_OPTIONS, platformCheckingMembers, refuseMember } from "./lone-replica.js";
-import { addSqlMetrics } from "./metrics.js";
-import { isNextWorker, standIn } from "./next-workers.js";
-import { type Opened, openOnce } from "./open-databases.js";
-import type { Entry } from "./pages/changes/entry.js";
-import { pagesFolder } from "./pages/files/node-disk.js";
-import { storeOf } from "./pages/machine.js";
-import { nodePageMachine } from "./pages/node-machine.js";
-import { Pages } from "./pages/pages.js";
-import { watchRoom } from "./room-alarm.js";
-import type { SessionTimeouts } from "./sessions/context.js";
-import { watch } from "./sessions/live-query.js";
-import { prismaMigrator } from "./sessions/prisma-migrator.js";
-import { MOST_OWN_STREAMS, Sessions } from "./sessions/sessions.js";
-import type { Sqlite3Module } from "./sqlite3/api.js";
-import { sqlite3Of } from "./sqlite3/module.js";
-import { nodeInspector, nodeThreads, processBudget } from "./threads/node-threads.js";
-import { checkWatch, type DatabaseWatchOptions } from "./watch-options.js";
+import { facadeOf } from "../sql/api/facade.js";
+import { type DatabaseListener, type ListenOptions, wholeNumber } from "../sql/api/listen-options.js";
+import { fetchOf } from "../sql/hrana/fetch.js";
+import type { DatabaseFetch } from "../sql/hrana/fetch-type.js";
+import type { Entry } from "./blocks/changes/entry.js";
+import { pagesFolder } from "./blocks/files/node-disk.js";
+import { Listeners } from "./program/listeners.js";
+import { addSqlMetrics } from "./program/metrics.js";
+import { isNextWorker, standIn } from "./program/next-workers.js";
+import { type Opened, openOnce } from "./program/open-databases.js";
+import type { Sqlite3Module } from "./program/sqlite3/api.js";
+import { sqlite3Of } from "./program/sqlite3/module.js";
+import { checkWatch, type DatabaseWatchOptions } from "./program/watch-options.js";
+import { IN_MEMORY, replicaInMemory } from "./replica/in-memory.js";
+import { isLone, LONE_OPTIONS, platformCheckingMembers, refuseMember } from "./replica/lone-replica.js";
+import { storeOf } from "./replica/pages/machine.js";
+import { nodePageMachine } from "./replica/pages/node-machine.js";
+import { Pages } from "./replica/pages/pages.js";
+import { watchRoom } from "./replica/room-alarm.js";
+import type { SessionTimeouts } from "./replica/sessions/context.js";
+import { watch } from "./replica/sessions/live-query.js";
+import { prismaMigrator } from "./replica/sessions/prisma-migrator.js";
+import { MOST_OWN_STREAMS, Sessions } from "./replica/sessions/sessions.js";
+import { nodeInspector, nodeThreads, processBudget } from "./replica/workers/node-threads.js";
 
 /**
  * Those of `createReplica`, without `machine`. Without `id`, `members`, `join` and `discover`, the database has one

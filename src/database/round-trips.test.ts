@@ -2,8 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PageCluster } from "../../test/support/page-cluster.js";
-import { TestClient } from "../sqlite/shared/hrana/client-for-tests.js";
-import { HranaService } from "../sqlite/shared/hrana/service.js";
+import { TestClient } from "../sql/hrana/client-for-tests.js";
+import { HranaService } from "../sql/hrana/service.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
 
 const ONE_WAY_MS = 40;

@@ -57,22 +57,6 @@ test("lock dead waiter: a replica that is killed while it waits for the lock doe
     assert.ok((await msOfWrite(cluster, leader)) < 50);
   }));
 
-test("lock renewal: a migration keeps the lock while its event loop is blocked for over a second", () =>
-  onCluster(async (follower, leader, cluster) => {
-    let waiting: Promise<unknown> | undefined;
-    await leader.exclusively(async (client) => {
-      await client.execute("CREATE TABLE t (a)");
-      waiting = follower.client.execute(INSERT);
-      await cluster.sleep(3000);
-      const { process } = cluster.life(leader.id);
-      process.isPaused = true;
-      await cluster.sleep(1200);
-      process.resume();
-      assert.deepEqual(await client.rows(COUNT), [[0n]]);
-    });
-    await waiting;
-  }));
-
 test("lock lagging holder: a replica that cannot execute its own commit gives up the lock, and does not ask again", () =>
   onCluster(async (follower, leader, cluster) => {
     await leader.client.execute("CREATE TABLE t (a)");

@@ -9,6 +9,7 @@ import { ROOT } from "../../test/support/checkout.js";
 import { freePort } from "../../test/support/free-port.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { extractBackup } from "../cli/snapshot/extract-backup.js";
+import { TestClient } from "../sql/hrana/client-for-tests.js";
 import { createDatabase } from "../sqlite/index.js";
 import {
   anySql,
@@ -20,12 +21,11 @@ import {
   prismaFolder,
   raiseVersion,
 } from "../sqlite/machines-for-tests.js";
-import { TestClient } from "../sqlite/shared/hrana/client-for-tests.js";
 import { extractDatabase, openDatabase, type ReplicatedDatabase } from "./index.js";
-import type { PageMachine } from "./pages/machine.js";
-import { nodePageMachine } from "./pages/node-machine.js";
-import { filling, NO_META, write } from "./pages/writes-for-tests.js";
-import { nodeInspector } from "./threads/node-threads.js";
+import type { PageMachine } from "./replica/pages/machine.js";
+import { nodePageMachine } from "./replica/pages/node-machine.js";
+import { filling, NO_META, write } from "./replica/pages/writes-for-tests.js";
+import { nodeInspector } from "./replica/workers/node-threads.js";
 
 const ROWS = "CREATE TABLE t (a); INSERT INTO t (rowid, a) VALUES (7, 'seven')";
 const TABLES = "SELECT name FROM sqlite_schema WHERE type = 'table' ORDER BY 1";

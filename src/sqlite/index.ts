@@ -1,5 +1,8 @@
 // `synod/sqlite`: a replicated SQLite database, for any ORM or with named commands.
 
+export type { DatabaseListener, ListenOptions } from "../sql/api/listen-options.js";
+export type { ReplicatedDatabase } from "../sql/api/replicated-database.js";
+export type { DatabaseFetch } from "../sql/hrana/fetch-type.js";
 export { createDatabase, type DatabaseOptions } from "./create-database/create-database.js";
 export type {
   RunResult,
@@ -14,8 +17,5 @@ export {
   type SqliteMachineOptions,
   sqliteMachine,
 } from "./named-commands/sqlite-machine.js";
-export type { DatabaseListener, ListenOptions } from "./shared/api/listen-options.js";
-export type { ReplicatedDatabase } from "./shared/api/replicated-database.js";
 export { type ExtractOptions, extractDatabase } from "./shared/extract-database.js";
-export type { DatabaseFetch } from "./shared/hrana/fetch-type.js";
 export type { SqliteDriver } from "./shared/native/driver.js";

@@ -21,7 +21,7 @@ import {
   range,
   txn,
 } from "../../src/server/kv/requests/requests-for-tests.js";
-import type { TestClient } from "../../src/sqlite/shared/hrana/client-for-tests.js";
+import type { TestClient } from "../../src/sql/hrana/client-for-tests.js";
 import { PROGRAM } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { addUser, enableAuth, ROOT } from "../support/gateway-calls.js";

@@ -1,8 +1,8 @@
 // The replica of `createDatabase` with which `record.ts` creates data, and the tests open it.
 
+import { TestClient } from "../../src/sql/hrana/client-for-tests.js";
+import type { DatabaseFetch } from "../../src/sql/hrana/fetch-type.js";
 import { createDatabase } from "../../src/sqlite/index.js";
-import { TestClient } from "../../src/sqlite/shared/hrana/client-for-tests.js";
-import type { DatabaseFetch } from "../../src/sqlite/shared/hrana/fetch-type.js";
 import { freePort } from "../support/free-port.js";
 
 const CONTENT = [

@@ -27,14 +27,18 @@ const inSource = (text: string): string[] => words(text).map((name) => `src/${na
 export const LAYOUT: Layout = {
   imports: {
     "src/cli": inSource(
-      "server objects database sqlite/create-database/machine sqlite/shared client library playground transport base",
+      "server objects database sqlite/create-database/machine sqlite/shared sql client library playground transport base",
     ),
     "src/server": inSource("library/for-products transport paxos base"),
     "src/testing": inSource("objects library playground paxos runtime base"),
     "src/objects": inSource("sqlite/shared library/for-products paxos runtime base"),
     "src/drizzle": inSource("sqlite/named-commands library/for-products base"),
-    "src/database": inSource("sqlite/shared library/for-products runtime base"),
-    "src/sqlite": inSource("library/for-products runtime base"),
+    // Of the older forms, it imports only what reads their backups.
+    "src/database": inSource(
+      "sqlite/shared/extract-database.ts sqlite/shared/files/held-table.ts sql library/for-products runtime base",
+    ),
+    "src/sqlite": inSource("sql library/for-products runtime base"),
+    "src/sql": inSource("library/for-products runtime base"),
     "src/client": inSource("transport runtime base"),
     "src/index.ts": inSource("library transport/tls base"),
     "src/library": inSource("transport/tls paxos runtime base"),
@@ -43,7 +47,7 @@ export const LAYOUT: Layout = {
     "src/paxos": inSource("base"),
     "src/runtime": [],
     "src/base": [],
-    "src/sqlite/named-commands": inSource("sqlite/shared library/for-products runtime base"),
+    "src/sqlite/named-commands": inSource("sqlite/shared sql library/for-products runtime base"),
     "src/server/kv": inSource("library/for-products transport/proto base"),
     "src/library/machine": inSource("base"),
     "src/library/wal": inSource("library/wire library/faults paxos base"),
@@ -52,7 +56,7 @@ export const LAYOUT: Layout = {
   },
   order: {
     src: words(
-      "cli server testing objects drizzle database sqlite client index.ts library playground transport paxos runtime base",
+      "cli server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
     ),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
@@ -63,13 +67,14 @@ export const LAYOUT: Layout = {
     "src/objects/shards": words(
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
-    "src/database": words("salvage sqlite3 sessions threads engine pages"),
-    "src/database/pages": words(
-      "pages.ts proposing machine.ts store.ts plain-files.ts sharing state saved changes files sizes.ts blocks.ts",
-    ),
+    "src/database": words("salvage program replica worker border tasks engine blocks"),
+    "src/database/replica": words("sessions workers pages"),
+    "src/database/replica/pages": words("pages.ts proposing machine.ts store.ts plain-files.ts state saved"),
+    "src/database/blocks": words("sharing changes files sizes.ts blocks.ts"),
     "src/sqlite": words("named-commands create-database shared"),
     "src/sqlite/create-database": words("sessions machine statements"),
-    "src/sqlite/shared": words("api hrana writers state migrations queries files native text"),
+    "src/sqlite/shared": words("state migrations files native text"),
+    "src/sql": words("api hrana writers migrations queries files text"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words("for-products rewind.ts create-replica.ts api node replica wal wire faults machine"),
     "src/library/node": words("rewind backup s3 directory network node-clock.ts random-hex.ts"),

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { Topic } from "../../src/library/replica/calls/questions.js";
 import { ObjectTopic } from "../../src/objects/machine/topics.js";
 import { ServerTopic } from "../../src/server/etcd/calls/topics.js";
-import { SqlTopic } from "../../src/sqlite/shared/writers/topics.js";
+import { SqlTopic } from "../../src/sql/writers/topics.js";
 
 test("no two topics have the same number", () => {
   const numbers = [Topic, ObjectTopic, SqlTopic, ServerTopic].flatMap(Object.values);

@@ -2,13 +2,13 @@
 // power failures. The cluster notes what they execute, and fails if they differ, or if one stops without a reason.
 
 import assert from "node:assert/strict";
-import { FIRST_ID, type StateId } from "../../src/database/pages/blocks.js";
-import type { Entry } from "../../src/database/pages/changes/entry.js";
-import { Damaged, type PageDisk } from "../../src/database/pages/files/disk.js";
-import { PageMachine, type PageReplica } from "../../src/database/pages/machine.js";
-import { Pages } from "../../src/database/pages/pages.js";
-import type { Inspector } from "../../src/database/pages/plain-files.js";
-import { PAGE_SIZES, type PageSizes } from "../../src/database/pages/sizes.js";
+import { FIRST_ID, type StateId } from "../../src/database/blocks/blocks.js";
+import type { Entry } from "../../src/database/blocks/changes/entry.js";
+import { Damaged, type PageDisk } from "../../src/database/blocks/files/disk.js";
+import { PAGE_SIZES, type PageSizes } from "../../src/database/blocks/sizes.js";
+import { PageMachine, type PageReplica } from "../../src/database/replica/pages/machine.js";
+import { Pages } from "../../src/database/replica/pages/pages.js";
+import type { Inspector } from "../../src/database/replica/pages/plain-files.js";
 import { StateCorrupt, type StateMachine } from "../../src/library/machine/machine.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
 import { type RestoreSource, restore } from "../../src/library/replica/startup/restoring.js";

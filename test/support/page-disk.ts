@@ -3,7 +3,7 @@
 import assert from "node:assert/strict";
 import { noSpace } from "../../src/base/no-space.js";
 import type { Random } from "../../src/base/random.js";
-import type { PageDisk, StoredFile, TemporaryFile } from "../../src/database/pages/files/disk.js";
+import type { PageDisk, StoredFile, TemporaryFile } from "../../src/database/blocks/files/disk.js";
 import type { DiskCallback } from "../../src/library/wal/disk.js";
 import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
 

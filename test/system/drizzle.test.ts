@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { migrationsIn } from "../../src/sqlite/shared/migrations/migration-folder.js";
+import { migrationsIn } from "../../src/sql/migrations/migration-folder.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { blocksOf, programsOf } from "../support/document-examples.js";
 import { Example, IDS } from "../support/example.js";

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { TestClient } from "../../src/sqlite/shared/hrana/client-for-tests.js";
+import { TestClient } from "../../src/sql/hrana/client-for-tests.js";
 import { Example, IDS } from "../support/example.js";
 import { until } from "../support/until.js";
 

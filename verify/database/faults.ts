@@ -1,8 +1,8 @@
 // What happens to the processes, disks and links of a cluster with pages. Each fault is over when its promise resolves.
 
 import assert from "node:assert/strict";
-import { BLOCK_BYTES } from "../../src/database/pages/blocks.js";
-import type { Entry } from "../../src/database/pages/changes/entry.js";
+import { BLOCK_BYTES } from "../../src/database/blocks/blocks.js";
+import type { Entry } from "../../src/database/blocks/changes/entry.js";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { FOLDER } from "../../test/support/page-disk.js";
 import type { Dice } from "../dice.js";

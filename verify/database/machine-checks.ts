@@ -7,9 +7,9 @@ import {
   readBytes,
   type Snapshot,
   type StateId,
-} from "../../src/database/pages/blocks.js";
-import type { Entry } from "../../src/database/pages/changes/entry.js";
-import type { PageMachine } from "../../src/database/pages/machine.js";
+} from "../../src/database/blocks/blocks.js";
+import type { Entry } from "../../src/database/blocks/changes/entry.js";
+import type { PageMachine } from "../../src/database/replica/pages/machine.js";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";

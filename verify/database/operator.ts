@@ -1,7 +1,7 @@
 // An operator who changes the members of a cluster with pages while it serves. A request that gets no answer is made
 // again, and each change must end.
 import assert from "node:assert/strict";
-import type { PageReplica } from "../../src/database/pages/machine.js";
+import type { PageReplica } from "../../src/database/replica/pages/machine.js";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../src/library/replica/members/member-error.js";
 import type { MemberStatus } from "../../src/library/replica/members/member-status.js";

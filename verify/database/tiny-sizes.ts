@@ -1,6 +1,6 @@
 // Sizes with which a file of a few blocks already spills, travels in pieces and pauses execution.
-import { BLOCK_BYTES } from "../../src/database/pages/blocks.js";
-import type { PageSizes } from "../../src/database/pages/sizes.js";
+import { BLOCK_BYTES } from "../../src/database/blocks/blocks.js";
+import type { PageSizes } from "../../src/database/blocks/sizes.js";
 import type { Dice } from "../dice.js";
 
 export function tinySizes(dice: Dice): PageSizes {

@@ -3,7 +3,7 @@ import type { Mutant } from "./mutant.js";
 
 const STATE = "src/sqlite/create-database/machine/database-state.ts";
 const SESSIONS = "src/sqlite/create-database/sessions";
-const WRITERS = "src/sqlite/shared/writers";
+const WRITERS = "src/sql/writers";
 
 export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
@@ -130,7 +130,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: "database begin dropped",
     what: "a call may begin what its closing stream then drops",
-    file: "src/sqlite/shared/hrana/stream.ts",
+    file: "src/sql/hrana/stream.ts",
     find: "this.#refuseUnfinished(results);",
     replace: ";",
     caughtBy: { search: "sessions", check: "refusesCarryOver" },
@@ -138,7 +138,7 @@ export const DATABASE_MUTANTS: readonly Mutant[] = [
   {
     name: "database lost transaction resumed",
     what: "a stream that has lost its transaction goes on in autocommit",
-    file: "src/sqlite/shared/hrana/service.ts",
+    file: "src/sql/hrana/service.ts",
     find: ": stateIn(baton)",
     replace: ": stateIn(baton) ?? undefined",
     caughtBy: { search: "sessions", check: "a lost transaction goes on" },

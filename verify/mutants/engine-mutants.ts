@@ -88,7 +88,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine failed commit",
     what: "a statement that fails has no entry",
-    file: "src/database/threads/runner.ts",
+    file: "src/database/tasks/runner.ts",
     find: "&& !isOpen ?",
     replace: "&& !isOpen && !results[0].failure ?",
     caughtBy: { tests: SESSIONS },
@@ -96,7 +96,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine hidden write",
     what: "a refused lock is the client's error",
-    file: "src/database/threads/runner.ts",
+    file: "src/database/tasks/runner.ts",
     find: "connection.file.wasLockRefused",
     replace: "false",
     caughtBy: { tests: SESSIONS },
@@ -112,7 +112,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine bloat",
     what: "a worker keeps its memory for good",
-    file: "src/database/threads/thread-pool.ts",
+    file: "src/database/replica/workers/thread-pool.ts",
     find: "thread.isBloated &&",
     replace: "false &&",
     caughtBy: { tests: SESSIONS },
@@ -120,7 +120,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine half a transaction",
     what: "an interrupted transaction goes on in autocommit",
-    file: "src/database/sessions/session.ts",
+    file: "src/database/replica/sessions/session.ts",
     find: "= isSurprise ?",
     replace: "= false ?",
     caughtBy: { tests: SESSIONS },
@@ -128,7 +128,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine lost schema",
     what: "a connection that has seen a lost commit is used again",
-    file: "src/database/threads/connections.ts",
+    file: "src/database/tasks/connections.ts",
     find: "if (!isApplied)",
     replace: "if (false)",
     caughtBy: { tests: SESSIONS },
@@ -136,7 +136,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine stale failure",
     what: "a write without an entry is answered from a state that may be old",
-    file: "src/database/sessions/writers.ts",
+    file: "src/database/replica/sessions/writers.ts",
     find: "this.#context.position !== base.id",
     replace: "false",
     caughtBy: { tests: SESSIONS },
@@ -144,7 +144,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine lost temporary",
     what: "a stream goes on without its temporary tables",
-    file: "src/database/sessions/session.ts",
+    file: "src/database/replica/sessions/session.ts",
     find: "#checkHome() {",
     replace: "#checkHome() { return;",
     caughtBy: { tests: SESSIONS },
@@ -152,7 +152,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine closing pragma",
     what: "the pragma that ends libSQL's migrate() needs the cluster",
-    file: "src/database/sessions/session.ts",
+    file: "src/database/replica/sessions/session.ts",
     find: "hasForeignKeys !== null",
     replace: "hasForeignKeys === false",
     caughtBy: { tests: SESSIONS },
@@ -160,7 +160,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "lasting begin forgotten",
     what: "after a BEGIN that got no lock, statements commit one by one",
-    file: "src/database/sessions/lasting-connection.ts",
+    file: "src/database/replica/sessions/lasting-connection.ts",
     find: "this.session.endTransaction(outcome);",
     replace: "",
     caughtBy: { tests: "src/database/lasting-connections.test.ts" },
@@ -168,7 +168,7 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine open rebuild",
     what: "others write while a migrator has foreign keys off",
-    file: "src/database/sessions/session.ts",
+    file: "src/database/replica/sessions/session.ts",
     find: "pragmas.foreign_keys === 0",
     replace: "false",
     caughtBy: { tests: SESSIONS },

@@ -1,13 +1,11 @@
 // Bugs for the two searches of `openDatabase`, by the rules of docs/internals/database.md.
 import type { Mutant } from "./mutant.js";
 
-const PAGES = "src/database/pages";
-
 const BUGS: readonly Mutant[] = [
   {
     name: "pages any base",
     what: "rule 1: an entry is applied to whatever state it finds",
-    file: `${PAGES}/state/page-state.ts`,
+    file: "src/database/replica/pages/state/page-state.ts",
     find: "entry.base !== id)",
     replace: "false)",
     caughtBy: { search: "pages", check: "neverRefuses" },
@@ -15,7 +13,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages journal unsynced",
     what: "rule 2: blocks change in place before their journal is durable",
-    file: `${PAGES}/saved/journal.ts`,
+    file: "src/database/replica/pages/saved/journal.ts",
     find: "await file.sync();",
     replace: "",
     caughtBy: { search: "pages", check: "is damaged: " },
@@ -23,7 +21,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages no intent",
     what: "rule 2: a start does not know that a save was in progress",
-    file: `${PAGES}/saved/saved-file.ts`,
+    file: "src/database/replica/pages/saved/saved-file.ts",
     find: 'await this.#writeHead("intent", head);',
     replace: "",
     caughtBy: { search: "pages", check: "is damaged: " },
@@ -31,7 +29,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages file unsynced",
     what: "rule 2: the head is written before the blocks are durable",
-    file: `${PAGES}/files/copying.ts`,
+    file: "src/database/blocks/files/copying.ts",
     find: "if (unsynced > 0)",
     replace: "if (false)",
     caughtBy: { search: "pages", check: "is damaged: " },
@@ -39,7 +37,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages names unsynced",
     what: "rule 2: a save counts on files whose names are not durable",
-    file: `${PAGES}/saved/saved-file.ts`,
+    file: "src/database/replica/pages/saved/saved-file.ts",
     find: "await this.generation.syncNames();",
     replace: "",
     caughtBy: { search: "pages", check: "is damaged: " },
@@ -47,7 +45,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages unchecked",
     what: "rule 3: a block from the disk is not compared with its checksum",
-    file: `${PAGES}/files/disk.ts`,
+    file: "src/database/blocks/files/disk.ts",
     find: "=== sum)",
     replace: "!== null)",
     caughtBy: { search: "pages", scenario: "damaged-blocks", check: ["neverRefuses", "keepsSnapshots"] },
@@ -55,7 +53,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages unchecked in worker",
     what: "rule 3: a worker does not check what it reads by itself",
-    file: `${PAGES}/state/shared-table.ts`,
+    file: "src/database/blocks/sharing/shared-table.ts",
     find: " && crc32(into) === sum",
     replace: "",
     caughtBy: { search: "pages", scenario: "damaged-blocks", check: ["neverRefuses", "keepsSnapshots"] },
@@ -63,7 +61,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages damage kept",
     what: "rule 3: a replica starts again with the file that it has found damaged",
-    file: `${PAGES}/store.ts`,
+    file: "src/database/replica/pages/store.ts",
     find: "this.#damaged = state;",
     replace: "",
     caughtBy: { search: "pages", scenario: "damaged-blocks", check: "is damaged: " },
@@ -71,7 +69,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages pinned version dropped",
     what: "rule 4: a commit drops the unsaved version that a reader needs",
-    file: `${PAGES}/state/unsaved.ts`,
+    file: "src/database/replica/pages/state/unsaved.ts",
     find: "chain[i + 1]?.version ?? version",
     replace: "each.version + 1",
     caughtBy: { search: "pages", check: "keepsSnapshots" },
@@ -79,7 +77,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages overwritten",
     what: "rule 4: a save overwrites blocks that a reader needs",
-    file: `${PAGES}/state/page-state.ts`,
+    file: "src/database/replica/pages/state/page-state.ts",
     find: "await this.#preserve(snapshot, changed);",
     replace: "",
     caughtBy: { search: "pages", check: "keepsSnapshots" },
@@ -87,7 +85,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages truncated",
     what: "rule 4: a save cuts off blocks that a reader needs",
-    file: `${PAGES}/state/page-state.ts`,
+    file: "src/database/replica/pages/state/page-state.ts",
     find: "range(blockCount(snapshot.size), this.saved.blocks)",
     replace: "[]",
     caughtBy: { search: "pages", check: "the block is in the saved file" },
@@ -95,7 +93,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages evicted silently",
     what: "rule 4: a reader whose old versions were dropped goes on",
-    file: `${PAGES}/state/pins.ts`,
+    file: "src/database/replica/pages/state/pins.ts",
     find: "if (pin.isEvicted)",
     replace: "if (false)",
     caughtBy: { search: "pages", scenario: "full-disks", check: "keepsSnapshots" },
@@ -103,7 +101,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages newer in worker",
     what: "rule 4: a worker takes a block that is newer than its snapshot",
-    file: `${PAGES}/state/shared-table.ts`,
+    file: "src/database/blocks/sharing/shared-table.ts",
     find: "changedAt > version",
     replace: "false",
     caughtBy: { search: "pages", check: "keepsSnapshots" },
@@ -111,7 +109,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages replaced under reader",
     what: "rule 4: an installed snapshot closes the state that a reader has pinned",
-    file: `${PAGES}/store.ts`,
+    file: "src/database/replica/pages/store.ts",
     find: " && each.pins.isEmpty",
     replace: "",
     caughtBy: { search: "pages", check: "a snapshot is released once for each pin" },
@@ -119,7 +117,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages chosen is applied",
     what: "rule 5: an entry counts as applied once it is chosen",
-    file: `${PAGES}/proposing/commit.ts`,
+    file: "src/database/replica/pages/proposing/commit.ts",
     find: 'isApplied ? "applied" : "skipped"',
     replace: '"applied"',
     caughtBy: { search: "pages", check: "tellsOutcome" },
@@ -127,7 +125,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages unknown is skipped",
     what: "rule 5: an entry without an answer counts as skipped",
-    file: `${PAGES}/proposing/commit.ts`,
+    file: "src/database/replica/pages/proposing/commit.ts",
     find: '{ kind: "unknown", error }',
     replace: '{ kind: "skipped" }',
     caughtBy: { search: "pages", scenario: "lost-commits", check: "tellsOutcome" },
@@ -135,7 +133,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages pieces mixed",
     what: "rule 6: a piece continues those of another transaction",
-    file: `${PAGES}/state/page-state.ts`,
+    file: "src/database/replica/pages/state/page-state.ts",
     find: "staged?.id !== entry.id || staged.pieces",
     replace: "staged?.pieces",
     caughtBy: { search: "pages", check: "neverRefuses" },
@@ -143,7 +141,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages pieces unsaved",
     what: "rule 6: a save leaves out the staged pieces",
-    file: `${PAGES}/saved/saved-file.ts`,
+    file: "src/database/replica/pages/saved/saved-file.ts",
     find: "staged !== null && summary.staged !== null",
     replace: "false",
     caughtBy: { search: "pages", check: "is damaged: " },
@@ -151,7 +149,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages pieces hide later commit",
     what: "rule 6: the blocks of a large transaction hide those of a later small one",
-    file: `${PAGES}/state/unsaved.ts`,
+    file: "src/database/replica/pages/state/unsaved.ts",
     find: "small.version > large.version",
     replace: "false",
     caughtBy: { search: "pages", check: "neverRefuses" },
@@ -159,7 +157,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages damage is refusal",
     what: "rule 7: an error of the disk in `apply` counts as a refusal",
-    file: `${PAGES}/store.ts`,
+    file: "src/database/replica/pages/store.ts",
     find: "error instanceof MalformedEntry",
     replace: "true",
     caughtBy: { search: "pages", scenario: "damaged-blocks", check: "neverRefuses" },
@@ -167,7 +165,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages no pause",
     what: "rule 7: execution goes on however much is unsaved",
-    file: `${PAGES}/store.ts`,
+    file: "src/database/replica/pages/store.ts",
     find: "this.pauseAboveBytes = this.sizes.mostUnsavedBytes;",
     replace: "",
     caughtBy: { search: "pages", check: "boundsMemory" },
@@ -175,7 +173,7 @@ const BUGS: readonly Mutant[] = [
   {
     name: "pages truncated shows again",
     what: "what a transaction has cut off is back when the file grows again",
-    file: `${PAGES}/changes/overlay.ts`,
+    file: "src/database/blocks/changes/overlay.ts",
     find: "layer.floor = Math.min(layer.floor, count);",
     replace: "",
     caughtBy: { search: "pages", check: "neverRefuses" },
@@ -187,7 +185,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages skip ignored",
     what: "rule 5: a client gets the results of an entry that was skipped",
-    file: "src/database/sessions/attempt.ts",
+    file: "src/database/replica/sessions/attempt.ts",
     find: 'outcome.kind === "skipped"',
     replace: "false",
     caughtBy: { search: "database", check: "keepsCommits" },
@@ -195,7 +193,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages unknown repeated",
     what: "rule 5: a statement runs again although its entry may have been applied",
-    file: "src/database/sessions/writers.ts",
+    file: "src/database/replica/sessions/writers.ts",
     find: "results[index]?.hasCommitted === false",
     replace: "true",
     caughtBy: { search: "database", scenario: "lost-commits", check: "commitsOnce" },
@@ -203,7 +201,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "lasting rollback refused",
     what: "the ROLLBACK after a failed commit fails, and an ORM loses count",
-    file: "src/database/sessions/lasting-connection.ts",
+    file: "src/database/replica/sessions/lasting-connection.ts",
     find: "this.#expectsRollback = true;",
     replace: "",
     caughtBy: { search: "database", check: "keepsCount" },
@@ -211,7 +209,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "lasting rebuild overtaken",
     what: "a table is dropped although others have written since it was copied",
-    file: "src/database/sessions/session.ts",
+    file: "src/database/replica/sessions/session.ts",
     find: "rebuild?.beforeStep(attempt.base.id);",
     replace: "",
     caughtBy: { search: "database", scenario: "slow-rebuilds", check: "losesNoWrite" },
@@ -219,7 +217,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages gone client stays",
     what: "the stream of a client that has gone keeps its transaction",
-    file: "src/sqlite/shared/hrana/service.ts",
+    file: "src/sql/hrana/service.ts",
     find: "this.#isClosed || gone?.aborted",
     replace: "this.#isClosed",
     caughtBy: { search: "database", check: "leavesNothing" },
@@ -227,7 +225,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages stale read",
     what: "a read does not wait for what was committed before it",
-    file: "src/database/sessions/context.ts",
+    file: "src/database/replica/sessions/context.ts",
     find: "await this.catchUp();",
     replace: "",
     caughtBy: { search: "database", check: "seesLatest" },
@@ -251,7 +249,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages base unconfirmed",
     what: "rule 8: a transaction without a write ends before its base is applied",
-    file: "src/database/sessions/attempt.ts",
+    file: "src/database/replica/sessions/attempt.ts",
     find: "? this.confirmBase()",
     replace: "? Promise.resolve()",
     caughtBy: { search: "database", scenario: "commits-in-flight", check: "waitsForBase" },
@@ -259,7 +257,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages error unconfirmed",
     what: "rule 8: an error may rest on a commit that gets lost",
-    file: "src/database/sessions/session.ts",
+    file: "src/database/replica/sessions/session.ts",
     find: "await attempt.confirmBase();",
     replace: ";",
     caughtBy: { search: "database", scenario: "commits-in-flight", check: "waitsForBase" },
@@ -267,7 +265,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages lost link confirmed",
     what: "rule 8: a lost link is treated as applied",
-    file: "src/database/pages/proposing/chain.ts",
+    file: "src/database/replica/pages/proposing/chain.ts",
     find: "?.passed.has(links.at(-1).id) === true",
     replace: " !== null",
     caughtBy: { search: "database", scenario: "commits-in-flight", check: "waitsForBase" },
@@ -275,7 +273,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages handover ignored",
     what: "the next holder of the lock does not run on top of the commits in flight",
-    file: "src/database/pages/proposing/chain.ts",
+    file: "src/database/replica/pages/proposing/chain.ts",
     find: "handover?.links ?? this.#links",
     replace: "this.#links",
     caughtBy: { search: "database", check: "failsForReason" },
@@ -283,7 +281,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages too old",
     what: "a replica stays fresh for ten times maxAgeMs",
-    file: "src/database/sessions/freshness.ts",
+    file: "src/database/replica/sessions/freshness.ts",
     find: "< this.#asOf + this.#maxAgeMs",
     replace: "< this.#asOf + 10 * this.#maxAgeMs",
     caughtBy: { tests: "src/database/round-trips.test.ts" },
@@ -291,7 +289,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages witness not counted",
     what: "beside a witness, the full disk of one replica refuses the large transactions of the other",
-    file: `${PAGES}/proposing/room.ts`,
+    file: "src/database/replica/pages/proposing/room.ts",
     find: "(roomy + witnesses)",
     replace: "roomy",
     caughtBy: { search: "database", scenario: "full-disk-beside-witness", check: "majorityServes" },
@@ -299,7 +297,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages watch late",
     what: "a live query takes a commit during its run as seen",
-    file: "src/database/sessions/live-query.ts",
+    file: "src/database/replica/sessions/live-query.ts",
     find: "seen = version;",
     replace: "seen = replica.isReadable ? pages.current.version : version;",
     caughtBy: { search: "database", check: "missesNoCommit" },
@@ -307,7 +305,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages watch view",
     what: "a live query waits for an entry that names its view",
-    file: "src/database/sessions/live-query.ts",
+    file: "src/database/replica/sessions/live-query.ts",
     find: "areOrdinary ? named : null",
     replace: "named",
     caughtBy: { search: "database", check: "missesNoCommit" },
@@ -315,7 +313,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages watch snapshot",
     what: "a live query does not run after an installed snapshot",
-    file: `${PAGES}/state/table-changes.ts`,
+    file: "src/database/replica/pages/state/table-changes.ts",
     find: "this.ofSchema = firstVersion;",
     replace: "this.ofSchema = 1;",
     caughtBy: { search: "database", scenario: "watch-left-behind", check: "missesNoCommit" },

@@ -4,9 +4,9 @@ import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { latin1OfBytes } from "../../base/latin1.js";
-import { commitReader, timeOfEntry } from "../../database/pages/changes/commit-list.js";
-import { pagesFolder } from "../../database/pages/files/node-disk.js";
-import { SNAPSHOT_MARK } from "../../database/pages/state/snapshot-format.js";
+import { commitReader, timeOfEntry } from "../../database/blocks/changes/commit-list.js";
+import { pagesFolder } from "../../database/blocks/files/node-disk.js";
+import { SNAPSHOT_MARK } from "../../database/replica/pages/state/snapshot-format.js";
 import { timeOfStamped } from "../../library/machine/command-format.js";
 import type { Chunks } from "../../library/node/backup/destination.js";
 import { chunksOf } from "../../library/node/backup/local-files.js";
@@ -50,7 +50,7 @@ export const SERVER: Product = {
 
 const DATABASE: Product = {
   name: "synod/database",
-  open: async () => (await import("../../database/pages/node-machine.js")).pageMachineWithoutEngine(),
+  open: async () => (await import("../../database/replica/pages/node-machine.js")).pageMachineWithoutEngine(),
   timeOf: timeOfEntry,
   reader: commitReader,
 };

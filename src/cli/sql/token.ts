@@ -1,6 +1,6 @@
 // The token of a database's port. No flag takes it, because other users of the machine can read a command line.
 import { readFileSync } from "node:fs";
-import { isToken, LEAST_TOKEN_LENGTH } from "../../sqlite/shared/api/listen-options.js";
+import { isToken, LEAST_TOKEN_LENGTH } from "../../sql/api/listen-options.js";
 import { UsageError } from "../failures.js";
 
 /** A file takes precedence over the variable. Throws `UsageError`, or the error of the file. */

@@ -1,6 +1,6 @@
 // Learns from SQLite what a client's statement does, and refuses what it must not. SQLite asks only while it compiles,
 // so the facts stay with a cached statement.
-import { refused, type SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import { refused, type SqlError } from "../../sql/queries/sql-error.js";
 import type { Access } from "./engine.js";
 import { headOf } from "./sql-text.js";
 import { STREAM_PRAGMAS } from "./stream-values.js";

@@ -1,5 +1,5 @@
 // SQLite's result codes, and the errors that they become.
-import { SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import { SqlError } from "../../sql/queries/sql-error.js";
 
 export const Code = {
   OK: 0,

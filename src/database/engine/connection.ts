@@ -1,11 +1,11 @@
 // A connection that runs the statements of clients. It serves one stream after another, so `lend` gives it each one's
 // view and values. Rule: a client can see nothing that an earlier one has left behind.
 import { assert } from "../../base/assert.js";
-import type { Query } from "../../sqlite/shared/hrana/backend.js";
-import type { Description } from "../../sqlite/shared/hrana/responses.js";
-import { valuesFor } from "../../sqlite/shared/queries/arguments.js";
-import { NO_RESULT, type Result } from "../../sqlite/shared/queries/results.js";
-import { orError, orThrow, refused, SqlError } from "../../sqlite/shared/queries/sql-error.js";
+import type { Query } from "../../sql/hrana/backend.js";
+import type { Description } from "../../sql/hrana/responses.js";
+import { valuesFor } from "../../sql/queries/arguments.js";
+import { NO_RESULT, type Result } from "../../sql/queries/results.js";
+import { orError, orThrow, refused, SqlError } from "../../sql/queries/sql-error.js";
 import { ALLOW, DENY, Facts, PRAGMAS_THAT_ANSWER } from "./authorizer.js";
 import { CarriedValues } from "./carried-values.js";
 import { Code, sqliteError } from "./codes.js";

@@ -1,7 +1,8 @@
 // With foreign keys on, DROP TABLE first deletes all rows, and that cascades. A migration that rebuilds a table would
 // lose the rows of its children without an error, so such a statement is refused.
-import { quoted } from "../../sqlite/shared/native/connection.js";
-import { refused } from "../../sqlite/shared/queries/sql-error.js";
+
+import { refused } from "../../sql/queries/sql-error.js";
+import { quoted } from "../../sql/text/quoted.js";
 import type { Handle } from "./handle.js";
 
 const ACTING_KEYS = `SELECT t.name, k."from" FROM main.sqlite_schema AS t, pragma_foreign_key_list(t.name, 'main') AS k

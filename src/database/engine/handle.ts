@@ -1,9 +1,9 @@
 // A bare connection of SQLite, with none of the rules for clients. Its methods throw `SqlError`.
 import { isNoSpace } from "../../base/no-space.js";
 import { isError, messageOf } from "../../base/thrown.js";
-import type { StoredValue } from "../../sqlite/shared/native/connection.js";
-import { busy, SqlError } from "../../sqlite/shared/queries/sql-error.js";
-import { Unreadable } from "../pages/blocks.js";
+import { busy, SqlError } from "../../sql/queries/sql-error.js";
+import type { StoredValue } from "../../sql/queries/stored-value.js";
+import { Unreadable } from "../blocks/blocks.js";
 import { Code, sqliteError } from "./codes.js";
 import { COUNTERS, type Engine, type Hooks } from "./engine.js";
 import { Prepared } from "./prepared.js";

@@ -2,13 +2,13 @@
 // "it". Rule: what is written depends only on the file, because each replica imports it by itself.
 
 import { decodeProgress } from "../../library/for-products/machines.js";
+import { notingOf, toolTableOf } from "../../sql/migrations/tool-tables.js";
+import { orError, SqlError } from "../../sql/queries/sql-error.js";
+import { quoted } from "../../sql/text/quoted.js";
 import { HELD_TABLES } from "../../sqlite/shared/files/held-table.js";
-import { notingOf, toolTableOf } from "../../sqlite/shared/migrations/tool-tables.js";
-import { quoted } from "../../sqlite/shared/native/connection.js";
-import { orError, SqlError } from "../../sqlite/shared/queries/sql-error.js";
-import type { ScratchDisk } from "../pages/files/disk.js";
-import { type ByteFile, ScratchFile } from "../pages/files/scratch-file.js";
-import { PAGE_SIZES } from "../pages/sizes.js";
+import type { ScratchDisk } from "../blocks/files/disk.js";
+import { type ByteFile, ScratchFile } from "../blocks/files/scratch-file.js";
+import { PAGE_SIZES } from "../blocks/sizes.js";
 import { Engine } from "./engine.js";
 import { Handle } from "./handle.js";
 import { firstTokens, unquoted } from "./sql-text.js";

@@ -1,8 +1,8 @@
 // The memory that all answers of a process share: their rows from the thread that collects them to the socket, and what
 // SQLite takes to compute them. The counters are shared memory, so a worker is refused before it allocates.
 import { formatSize } from "../../base/byte-size.js";
-import type { AnswerMemory } from "../../sqlite/shared/hrana/backend.js";
-import { busy, type SqlError, tooBig } from "../../sqlite/shared/queries/sql-error.js";
+import type { AnswerMemory } from "../../sql/hrana/backend.js";
+import { busy, type SqlError, tooBig } from "../../sql/queries/sql-error.js";
 
 /** Counters have this unit, so that 32 bits are enough. */
 const UNIT = 1024;

@@ -1,6 +1,7 @@
 // Binds as SQLite's C API does: a parameter without an argument is NULL, and an argument without a parameter an error.
-import type { StoredValue } from "../../sqlite/shared/native/connection.js";
-import type { Arguments, Parameters } from "../../sqlite/shared/queries/arguments.js";
+
+import type { Arguments, Parameters } from "../../sql/queries/arguments.js";
+import type { StoredValue } from "../../sql/queries/stored-value.js";
 import { Code, sqliteError } from "./codes.js";
 
 /** A name is that of a parameter with its first character, or a position from 1. */

@@ -1,8 +1,9 @@
 // A compiled statement, and the conversion of its values between SQLite and JavaScript.
-import type { StoredValue } from "../../sqlite/shared/native/connection.js";
-import type { Parameters } from "../../sqlite/shared/queries/arguments.js";
-import type { LentValue } from "../../sqlite/shared/queries/packed-rows.js";
-import { answerTooBig, type Column } from "../../sqlite/shared/queries/results.js";
+
+import type { Parameters } from "../../sql/queries/arguments.js";
+import type { LentValue } from "../../sql/queries/packed-rows.js";
+import { answerTooBig, type Column } from "../../sql/queries/results.js";
+import type { StoredValue } from "../../sql/queries/stored-value.js";
 import { Code, outOfMemory } from "./codes.js";
 import type { Engine } from "./engine.js";
 import type { Instance } from "./instance.js";

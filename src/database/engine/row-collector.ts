@@ -1,9 +1,10 @@
 // Takes the rows of one statement, within the limit of its answer and the budget of all. The first ones become values,
 // which is quicker for a small result, and the others are packed.
-import type { StoredValue } from "../../sqlite/shared/native/connection.js";
-import { contentOf, freeChunks, RowPacker } from "../../sqlite/shared/queries/packed-rows.js";
-import { answerTooBig, bytesOf, type Result, VALUE_BYTES } from "../../sqlite/shared/queries/results.js";
-import { orError, orThrow, SqlError } from "../../sqlite/shared/queries/sql-error.js";
+
+import { contentOf, freeChunks, RowPacker } from "../../sql/queries/packed-rows.js";
+import { answerTooBig, bytesOf, type Result, VALUE_BYTES } from "../../sql/queries/results.js";
+import { orError, orThrow, SqlError } from "../../sql/queries/sql-error.js";
+import type { StoredValue } from "../../sql/queries/stored-value.js";
 import type { MemoryAccount } from "./memory-budget.js";
 import type { Prepared } from "./prepared.js";
 

@@ -1,6 +1,6 @@
 // SQLite's only way to files, time and chance: https://sqlite.org/vfs.html. It ignores names, so SQL can reach no file
 // but its database and scratch files. Rule: no exception unwinds through SQLite.
-import type { ByteFile } from "../pages/files/scratch-file.js";
+import type { ByteFile } from "../blocks/files/scratch-file.js";
 import { Code } from "./codes.js";
 import { type Callback, I32, I64, type Instance } from "./instance.js";
 import type { Pointer } from "./wasm.js";

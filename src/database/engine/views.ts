@@ -1,6 +1,6 @@
 // What a connection sees as its database while it runs a task: a snapshot, or a draft of the next state.
-import { type BlockSource, readBytes, type Snapshot, type StateId } from "../pages/blocks.js";
-import type { Overlay } from "../pages/changes/overlay.js";
+import { type BlockSource, readBytes, type Snapshot, type StateId } from "../blocks/blocks.js";
+import type { Overlay } from "../blocks/changes/overlay.js";
 
 /** In SQLite's header, a number that changes with the schema. */
 const SCHEMA_COOKIE_AT = 40;

@@ -3,11 +3,11 @@
 
 import { u32At } from "../../base/bytes.js";
 import { crc32 } from "../../base/crc32.js";
-import { BLOCK_BYTES, blockCount, ZERO_BLOCK } from "../pages/blocks.js";
-import { patchesIn } from "../pages/changes/patches.js";
-import { Damaged, type ReadableFile, readExactly } from "../pages/files/disk.js";
-import type { ByteFile } from "../pages/files/scratch-file.js";
-import { SumTable } from "../pages/saved/sum-table.js";
+import { BLOCK_BYTES, blockCount, ZERO_BLOCK } from "../blocks/blocks.js";
+import { patchesIn } from "../blocks/changes/patches.js";
+import { Damaged, type ReadableFile, readExactly } from "../blocks/files/disk.js";
+import type { ByteFile } from "../blocks/files/scratch-file.js";
+import { SumTable } from "../replica/pages/saved/sum-table.js";
 
 const SUM_BYTES = 4;
 /** Trying all bits of a block takes a while, and where many blocks are damaged, single bits are not the cause. */

@@ -1,16 +1,17 @@
 // Builds a sound database from one with damaged blocks. Rule: no row comes from such a block, since its values may be
 // wrong. Only the header and the schema do, because nothing can be read without them.
-import { quoted } from "../../sqlite/shared/native/connection.js";
-import { orError, SqlError } from "../../sqlite/shared/queries/sql-error.js";
+
+import { orError, SqlError } from "../../sql/queries/sql-error.js";
+import { quoted } from "../../sql/text/quoted.js";
+import { BLOCK_BYTES, blockCount, Unreadable } from "../blocks/blocks.js";
+import { range } from "../blocks/files/copying.js";
+import type { ScratchDisk } from "../blocks/files/disk.js";
+import { type ByteFile, ScratchFile } from "../blocks/files/scratch-file.js";
+import { PAGE_SIZES } from "../blocks/sizes.js";
 import { Engine } from "../engine/engine.js";
 import { Handle } from "../engine/handle.js";
 import { sqliteModule } from "../engine/sqlite-module.js";
-import { BLOCK_BYTES, blockCount, Unreadable } from "../pages/blocks.js";
-import { range } from "../pages/files/copying.js";
-import type { ScratchDisk } from "../pages/files/disk.js";
-import { type ByteFile, ScratchFile } from "../pages/files/scratch-file.js";
-import { PAGE_SIZES } from "../pages/sizes.js";
-import { NODE_HOST } from "../threads/node-host.js";
+import { NODE_HOST } from "../tasks/node-host.js";
 import { copyTable } from "./table-copy.js";
 
 /** SQLite makes the others itself. */

@@ -1,7 +1,9 @@
 // Copies the rows of a table that SQLite can still reach. A scan ends at the first damage, so it is approached from
 // both sides, and what lies between is searched by halves.
-import { quoted, type StoredValue } from "../../sqlite/shared/native/connection.js";
-import { orError, SqlError } from "../../sqlite/shared/queries/sql-error.js";
+
+import { orError, SqlError } from "../../sql/queries/sql-error.js";
+import type { StoredValue } from "../../sql/queries/stored-value.js";
+import { quoted } from "../../sql/text/quoted.js";
 import type { Handle } from "../engine/handle.js";
 
 /** A damaged page may span more rowids than can be tried. After so many ranges, only those with rows are halved. */

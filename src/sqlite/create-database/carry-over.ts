@@ -1,6 +1,6 @@
 // On a local file, a call goes on from where the last one has left the connection. Here, most clients close their
 // stream after each call. Rule: what a program may expect to carry over from one stream to the next is refused.
-import { refused } from "../shared/queries/sql-error.js";
+import { refused } from "../../sql/queries/sql-error.js";
 import { isRunnable, type Statement } from "./statements/statement.js";
 
 /** What the statements of one stream have done. */

@@ -1,9 +1,10 @@
 // Replicas of `createDatabase` on the simulated cluster of `synod/testing`.
+
+import { Failure, TestClient } from "../../sql/hrana/client-for-tests.js";
+import { HranaService } from "../../sql/hrana/service.js";
 import { Cluster } from "../../testing/cluster.js";
 import type { SomeMachine } from "../../testing/some-machine.js";
 import { driver } from "../machines-for-tests.js";
-import { Failure, TestClient } from "../shared/hrana/client-for-tests.js";
-import { HranaService } from "../shared/hrana/service.js";
 import type { DriverConnection, SqliteDriver } from "../shared/native/driver.js";
 import { decodeEntry, type Entry } from "./machine/entry.js";
 import { databaseMachine } from "./machine/machine.js";

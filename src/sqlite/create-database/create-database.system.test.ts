@@ -10,11 +10,11 @@ import { freePorts } from "../../../test/support/free-port.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { until } from "../../../test/support/until.js";
 import { createReplica } from "../../index.js";
+import { TestClient } from "../../sql/hrana/client-for-tests.js";
+import type { DatabaseFetch } from "../../sql/hrana/fetch-type.js";
 import { CertificateFolder } from "../../transport/tls/certificates-for-tests.js";
 import { anySql, driver, ORDERS, plainDatabase, prismaFolder } from "../machines-for-tests.js";
 import { extractDatabase } from "../shared/extract-database.js";
-import { TestClient } from "../shared/hrana/client-for-tests.js";
-import type { DatabaseFetch } from "../shared/hrana/fetch-type.js";
 import { olderDriver } from "./cluster-for-tests.js";
 import { createDatabase, type DatabaseOptions } from "./create-database.js";
 

@@ -10,10 +10,10 @@ import {
   type ReplicaOptions,
   startReplica,
 } from "../../library/for-products/replicas.js";
-import { facadeOf } from "../shared/api/facade.js";
-import { wholeNumber } from "../shared/api/listen-options.js";
-import { listen } from "../shared/api/listener.js";
-import type { ReplicatedDatabase } from "../shared/api/replicated-database.js";
+import { facadeOf } from "../../sql/api/facade.js";
+import { wholeNumber } from "../../sql/api/listen-options.js";
+import { listen } from "../../sql/api/listener.js";
+import type { ReplicatedDatabase } from "../../sql/api/replicated-database.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../shared/native/driver.js";
 import { databaseMachine } from "./machine/machine.js";
 import { sessionsOf } from "./sessions/sessions.js";

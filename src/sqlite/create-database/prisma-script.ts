@@ -1,11 +1,11 @@
 // Turns a migration of Prisma into one transaction. Prisma runs each statement by itself, with foreign keys on until a
 // pragma turns them off, whereas a transaction has one setting. Rule: the rows are those of Prisma, or it is refused.
 
+import { migrationOf, withoutIdlePragmas } from "../../sql/migrations/migration.js";
+import { refused, type SqlError } from "../../sql/queries/sql-error.js";
 import { errorOf, withStandardQuotes } from "../shared/migrations/double-quotes.js";
-import { migrationOf, withoutIdlePragmas } from "../shared/migrations/migration.js";
 import { Connection } from "../shared/native/connection.js";
 import type { SqliteDriver } from "../shared/native/driver.js";
-import { refused, type SqlError } from "../shared/queries/sql-error.js";
 import type { Call } from "./sessions/call.js";
 import { isRunnable, type Runnable, splitScript, statementOf } from "./statements/statement.js";
 

@@ -1,11 +1,11 @@
 // The sessions of `createDatabase`, whose log has statements, as Hrana uses them.
 
-import type { Backend, Query, StreamSession, WholeTransaction } from "../shared/hrana/backend.js";
-import type { Description } from "../shared/hrana/responses.js";
-import { pragmaWouldEnd, transactionWouldEnd } from "../shared/hrana/unfinished.js";
-import { NO_ARGUMENTS, valuesFor } from "../shared/queries/arguments.js";
-import type { Outcome } from "../shared/queries/results.js";
-import { orError, orThrow, SqlError } from "../shared/queries/sql-error.js";
+import type { Backend, Query, StreamSession, WholeTransaction } from "../../sql/hrana/backend.js";
+import type { Description } from "../../sql/hrana/responses.js";
+import { pragmaWouldEnd, transactionWouldEnd } from "../../sql/hrana/unfinished.js";
+import { NO_ARGUMENTS, valuesFor } from "../../sql/queries/arguments.js";
+import type { Outcome } from "../../sql/queries/results.js";
+import { orError, orThrow, SqlError } from "../../sql/queries/sql-error.js";
 import { NO_PAST, type Past, pastAfter } from "./carry-over.js";
 import type { Call } from "./sessions/call.js";
 import { Session } from "./sessions/session.js";

@@ -1,9 +1,9 @@
 // How `createDatabase` runs a migration of Prisma.
 
-import { type Migrator, MOST_BYTES, notesOf } from "../shared/migrations/prisma-migrations.js";
+import { type Migrator, MOST_BYTES, notesOf } from "../../sql/migrations/prisma-migrations.js";
+import type { Result } from "../../sql/queries/results.js";
+import { SqlError } from "../../sql/queries/sql-error.js";
 import type { SqliteDriver } from "../shared/native/driver.js";
-import type { Result } from "../shared/queries/results.js";
-import { SqlError } from "../shared/queries/sql-error.js";
 import { callOf, scriptOf } from "./prisma-script.js";
 import type { Call } from "./sessions/call.js";
 import { Session } from "./sessions/session.js";

@@ -4,9 +4,9 @@
 
 import { SINCE } from "../../base/protocol-versions.js";
 import { encodeProgress, importedProgress } from "../../library/for-products/machines.js";
+import type { Migration } from "../../sql/migrations/migration.js";
 import { dropHeldTable, machineOf } from "../shared/files/held-table.js";
 import { checkQuotes } from "../shared/migrations/double-quotes.js";
-import type { Migration } from "../shared/migrations/migration.js";
 import type { Connection, Sqlite } from "../shared/native/connection.js";
 import { adoptFile, checkIntegrity, checkStatements } from "../shared/state/adopt-file.js";
 import { checkUsable } from "../shared/state/schema-flaws.js";

@@ -2,15 +2,14 @@
 // ones, or the cluster would run one of them again and skip another.
 import { decodeUtf8 } from "../../base/utf8.js";
 import { conflictOfScripts, decodeProgress } from "../../library/for-products/machines.js";
-import { type Migration, sumOf } from "../shared/migrations/migration.js";
+import { type Migration, sumOf } from "../../sql/migrations/migration.js";
+import { DRIZZLE_TABLE, PRISMA_TABLE } from "../../sql/migrations/tool-tables.js";
 import {
-  DRIZZLE_TABLE,
   type NotedMigration,
   notedByDrizzle,
   notedByPrisma,
-  PRISMA_TABLE,
   positionsOf,
-} from "../shared/migrations/tool-tables.js";
+} from "../shared/migrations/noted-migrations.js";
 import type { Connection } from "../shared/native/connection.js";
 
 export const SAY_HOW_MANY =

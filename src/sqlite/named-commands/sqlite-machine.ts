@@ -17,11 +17,12 @@ import {
   type ResultOf,
   type StateMachine,
 } from "../../library/for-products/machines.js";
+import { type Migration, migrationOf, sumOf, type WrittenMigration } from "../../sql/migrations/migration.js";
+import { migrationsIn } from "../../sql/migrations/migration-folder.js";
+import { TOOLS } from "../../sql/migrations/tool-tables.js";
+import type { StoredValue } from "../../sql/queries/stored-value.js";
 import { withStandardQuotes } from "../shared/migrations/double-quotes.js";
-import { type Migration, migrationOf, sumOf, type WrittenMigration } from "../shared/migrations/migration.js";
-import { migrationsIn } from "../shared/migrations/migration-folder.js";
-import { TOOLS } from "../shared/migrations/tool-tables.js";
-import { Connection, type Sqlite, type StoredValue } from "../shared/native/connection.js";
+import { Connection, type Sqlite } from "../shared/native/connection.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../shared/native/driver.js";
 import { withAddress } from "../shared/native/exact-values.js";
 import { awaitsMigration } from "./later-schema.js";

@@ -4,9 +4,9 @@ import { BadBackup } from "../../library/for-products/errors.js";
 import { SQLITE_MAGIC as MAGIC } from "../../library/for-products/files.js";
 import { decodeProgress } from "../../library/for-products/machines.js";
 import { withBackup } from "../../library/for-products/storage.js";
+import { writeNewFile } from "../../sql/files/new-file.js";
 import { dropHeldTable, machineOf } from "./files/held-table.js";
-import { writeNewFile } from "./files/new-file.js";
-import { writeToolTable } from "./migrations/tool-tables.js";
+import { writeToolTable } from "./migrations/noted-migrations.js";
 import { Connection } from "./native/connection.js";
 import { builtInDriverIfAny, checkDriver, type SqliteDriver } from "./native/driver.js";
 

@@ -5,7 +5,7 @@ import { readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer, request } from "node:http";
 import { dirname, join } from "node:path";
 import { afterEach, type TestContext, test } from "node:test";
-import { TestStream } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import { TestStream } from "../../../src/sql/hrana/client-for-tests.js";
 import { makeCertificate } from "../../../src/transport/tls/make-certificate.js";
 import { addOrmPackages } from "../../orms/packages.js";
 import { PROGRAM } from "../../support/checkout.js";

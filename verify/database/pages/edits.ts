@@ -1,7 +1,7 @@
 // Random use of a file, beside a plain array that says what it must contain.
 import assert from "node:assert/strict";
-import { BLOCK_BYTES } from "../../../src/database/pages/blocks.js";
-import type { ByteFile } from "../../../src/database/pages/files/scratch-file.js";
+import { BLOCK_BYTES } from "../../../src/database/blocks/blocks.js";
+import type { ByteFile } from "../../../src/database/blocks/files/scratch-file.js";
 import type { Dice } from "../../dice.js";
 
 const MOST_BYTES = 30 * BLOCK_BYTES;

@@ -10,11 +10,11 @@ import {
   type Snapshot,
   type StateId,
   Unreadable,
-} from "../../../src/database/pages/blocks.js";
-import { Overlay, type Piece } from "../../../src/database/pages/changes/overlay.js";
-import { ScratchFile } from "../../../src/database/pages/files/scratch-file.js";
-import type { Outcome } from "../../../src/database/pages/proposing/commit.js";
-import { isRetired, readShared } from "../../../src/database/pages/state/shared-table.js";
+} from "../../../src/database/blocks/blocks.js";
+import { Overlay, type Piece } from "../../../src/database/blocks/changes/overlay.js";
+import { ScratchFile } from "../../../src/database/blocks/files/scratch-file.js";
+import { isRetired, readShared } from "../../../src/database/blocks/sharing/shared-table.js";
+import type { Outcome } from "../../../src/database/replica/pages/proposing/commit.js";
 import { StateClosed, StateCorrupt } from "../../../src/library/machine/machine.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";

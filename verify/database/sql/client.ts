@@ -1,8 +1,8 @@
 // One client of the search. Each of its acts takes a new stream: for a batch, a script, a migration, or for a while.
 
+import { Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
+import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
-import { Failure, TestClient } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import { sqlErrorOf } from "../../../src/sqlite/shared/queries/replica-errors.js";
 import { trace } from "../../search/current-run.js";
 import { isSqlError, marked } from "./history.js";
 import { LastingStream } from "./lasting-stream.js";

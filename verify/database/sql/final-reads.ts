@@ -1,8 +1,8 @@
 // The invariant `readsAreFinal`: once a replica has reported a commit as unknown, and has then answered a read, that
 // commit is in what the read has seen, or is never applied.
 import assert from "node:assert/strict";
-import type { StateId } from "../../../src/database/pages/blocks.js";
-import type { Context } from "../../../src/database/sessions/context.js";
+import type { StateId } from "../../../src/database/blocks/blocks.js";
+import type { Context } from "../../../src/database/replica/sessions/context.js";
 import { OutcomeUnknown } from "../../../src/library/replica/calls/errors.js";
 import type { Executed, PageLife } from "../../../test/support/page-cluster.js";
 

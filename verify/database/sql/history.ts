@@ -2,9 +2,9 @@
 // suggest where each transaction belongs. That order must respect real time, and in it native SQLite, with one
 // connection for each stream, must give every result that a client has seen.
 import assert from "node:assert/strict";
-import type { StateId } from "../../../src/database/pages/blocks.js";
-import type { CommitEntry } from "../../../src/database/pages/changes/entry.js";
-import type { Task, TaskResult } from "../../../src/database/threads/messages.js";
+import type { StateId } from "../../../src/database/blocks/blocks.js";
+import type { CommitEntry } from "../../../src/database/blocks/changes/entry.js";
+import type { Task, TaskResult } from "../../../src/database/tasks/messages.js";
 import type { Executed } from "../../../test/support/page-cluster.js";
 import { NativeConnection } from "./native.js";
 

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { MemoryFolder } from "../../../src/database/blocks/files/memory-folder.js";
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { inspect } from "../../../src/database/engine/inspection.js";
 import { sqliteModule } from "../../../src/database/engine/sqlite-module.js";
-import { MemoryFolder } from "../../../src/database/pages/files/memory-folder.js";
 import type { ImportedFile } from "../../../test/support/page-cluster.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import type { Dice } from "../../dice.js";

@@ -1,9 +1,9 @@
 // A connection of `database.sqlite3` in the shape of a stream. It checks the promises on which ORMs count.
 import assert from "node:assert/strict";
-import type { LastingConnection } from "../../../src/database/sessions/lasting-connection.js";
-import { plainQuery } from "../../../src/database/threads/runner.js";
-import { Failure, type Query, type Rows } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import { SqlError } from "../../../src/sqlite/shared/queries/sql-error.js";
+import type { LastingConnection } from "../../../src/database/replica/sessions/lasting-connection.js";
+import { plainQuery } from "../../../src/database/tasks/runner.js";
+import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-for-tests.js";
+import { SqlError } from "../../../src/sql/queries/sql-error.js";
 import { INTERRUPTED, type Server, type Stage } from "./stage.js";
 import type { Request, UsedStream } from "./stream-user.js";
 

@@ -1,8 +1,8 @@
 // Checks the rest of what `maxAgeMs` promises, beside the age: a read after `catchUp` is linearizable, and the reads of
 // one replica never go back.
 import assert from "node:assert/strict";
-import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import { sqlErrorOf } from "../../../src/sqlite/shared/queries/replica-errors.js";
+import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
+import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
 import type { Stage } from "./stage.js";
 
 /** Reads on one replica, across its restarts. */

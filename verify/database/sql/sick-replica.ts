@@ -1,8 +1,8 @@
 // One replica stays sick while its program goes on writing, and the clients of the other two must hardly notice.
 
 import { numbers } from "../../../src/database/cluster-for-tests.js";
-import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import { sqlErrorOf } from "../../../src/sqlite/shared/queries/replica-errors.js";
+import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
+import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
 import { injects } from "../../search/current-run.js";
 import { checkMajorityServes } from "../../search/majority-serves.js";
 import { type Client, statementsIn } from "./client.js";

@@ -1,16 +1,16 @@
 // The replicas of a run with the shipped sessions and engine, and what its clients share.
 
 import assert from "node:assert/strict";
+import type { StateId } from "../../../src/database/blocks/blocks.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
-import type { StateId } from "../../../src/database/pages/blocks.js";
-import type { Context } from "../../../src/database/sessions/context.js";
-import type { LastingConnection } from "../../../src/database/sessions/lasting-connection.js";
-import { Sessions } from "../../../src/database/sessions/sessions.js";
-import type { Ran, Run } from "../../../src/database/threads/messages.js";
-import type { ThreadPlatform } from "../../../src/database/threads/port.js";
-import { SimulatedThreads } from "../../../src/database/threads/threads-for-tests.js";
-import { Failure, TestClient } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import { HranaService } from "../../../src/sqlite/shared/hrana/service.js";
+import type { Context } from "../../../src/database/replica/sessions/context.js";
+import type { LastingConnection } from "../../../src/database/replica/sessions/lasting-connection.js";
+import { Sessions } from "../../../src/database/replica/sessions/sessions.js";
+import type { ThreadPlatform } from "../../../src/database/replica/workers/port.js";
+import { SimulatedThreads } from "../../../src/database/replica/workers/threads-for-tests.js";
+import type { Ran, Run } from "../../../src/database/tasks/messages.js";
+import { Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
+import { HranaService } from "../../../src/sql/hrana/service.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
 import { ArchiveCheck } from "../../archive/archive-check.js";
 import { archiveTo } from "../../archive/cluster.js";

@@ -1,6 +1,6 @@
 // The random SQL of the search: that of the search `sqlite`, and what only a real connection can do.
 import { ENDLESS, numbers } from "../../../src/database/cluster-for-tests.js";
-import type { Query } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import type { Query } from "../../../src/sql/hrana/client-for-tests.js";
 import type { Dice } from "../../dice.js";
 import { Schema } from "../../sqlite/schema.js";
 import { drawStatement } from "../../sqlite/steps.js";

@@ -1,8 +1,8 @@
 // Uses one stream as a program uses a connection: it keeps settings and temporary tables, and goes on after errors.
 
 import assert from "node:assert/strict";
-import { REBUILD_PAUSE_MS } from "../../../src/database/sessions/table-rebuild.js";
-import { Failure, type Query, type Rows } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
+import { REBUILD_PAUSE_MS } from "../../../src/database/replica/sessions/table-rebuild.js";
+import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-for-tests.js";
 import { trace } from "../../search/current-run.js";
 import { isSqlError, marked, type Transaction } from "./history.js";
 import { failed, resultOf } from "./native.js";

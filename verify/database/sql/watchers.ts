@@ -1,10 +1,10 @@
 // Live queries on every replica, with slow functions and slow readers. Whenever the writers rest, the last result of
 // each must be what its query gives then.
 import assert from "node:assert/strict";
-import type { Context } from "../../../src/database/sessions/context.js";
-import { watch } from "../../../src/database/sessions/live-query.js";
-import { Failure, type TestClient } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import { SqlError } from "../../../src/sqlite/shared/queries/sql-error.js";
+import type { Context } from "../../../src/database/replica/sessions/context.js";
+import { watch } from "../../../src/database/replica/sessions/live-query.js";
+import { Failure, type TestClient } from "../../../src/sql/hrana/client-for-tests.js";
+import { SqlError } from "../../../src/sql/queries/sql-error.js";
 import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
 import type { Dice } from "../../dice.js";
 import type { Statements } from "./statements.js";

@@ -2,19 +2,19 @@
 
 import assert from "node:assert/strict";
 import {
-  CRASHED,
-  type DatabaseCluster,
-  TIMEOUTS,
-} from "../../../src/sqlite/create-database/cluster-for-tests.js";
-import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
-import {
   Failure,
   type Query,
   type Rows,
   type TestClient,
   type TestStream,
-} from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import type { StoredValue } from "../../../src/sqlite/shared/native/connection.js";
+} from "../../../src/sql/hrana/client-for-tests.js";
+import type { StoredValue } from "../../../src/sql/queries/stored-value.js";
+import {
+  CRASHED,
+  type DatabaseCluster,
+  TIMEOUTS,
+} from "../../../src/sqlite/create-database/cluster-for-tests.js";
+import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
 import type { Dice } from "../../dice.js";
 import { trace } from "../../search/current-run.js";
 import type { Schema } from "../schema.js";

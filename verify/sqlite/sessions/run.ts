@@ -3,11 +3,11 @@
 
 import assert from "node:assert/strict";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
+import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
+import { encodeLockRequest, Wish } from "../../../src/sql/writers/lock-keeper.js";
+import { SqlTopic } from "../../../src/sql/writers/topics.js";
 import { DatabaseCluster, olderDriver } from "../../../src/sqlite/create-database/cluster-for-tests.js";
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
-import { Failure } from "../../../src/sqlite/shared/hrana/client-for-tests.js";
-import { encodeLockRequest, Wish } from "../../../src/sqlite/shared/writers/lock-keeper.js";
-import { SqlTopic } from "../../../src/sqlite/shared/writers/topics.js";
 import { type Dice, streamOf } from "../../dice.js";
 import { injects, trace } from "../../search/current-run.js";
 import { Schema } from "../schema.js";

@@ -1,8 +1,8 @@
 // Reads Hrana's answers to the shell, whose every pipeline is a batch and `get_autocommit`.
 
-import { readValue } from "../../../sqlite/shared/hrana/requests.js";
-import type { HttpAnswer } from "../../../sqlite/shared/hrana/service.js";
-import type { StoredValue } from "../../../sqlite/shared/native/connection.js";
+import { readValue } from "../../../sql/hrana/requests.js";
+import type { HttpAnswer } from "../../../sql/hrana/service.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
 
 /** What the user is told, as opposed to a bug. */
 export class ShellError extends Error {

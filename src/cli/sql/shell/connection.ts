@@ -2,9 +2,9 @@
 // error says what has gone with it, and the next one has the same pragmas.
 import { messageOf } from "../../../base/thrown.js";
 import { headOf } from "../../../database/engine/sql-text.js";
-import { kindOf } from "../../../database/sessions/statement-kind.js";
+import { kindOf } from "../../../database/engine/statement-kind.js";
 import { randomHex } from "../../../library/node/random-hex.js";
-import { batonOf, stateIn } from "../../../sqlite/shared/hrana/baton.js";
+import { batonOf, stateIn } from "../../../sql/hrana/baton.js";
 import { type Answer, type Ran, type Rows, readAnswer, ShellError } from "./answers.js";
 import { NotSent, type Transport } from "./transport.js";
 

@@ -1,6 +1,6 @@
 // `.dump`: SQL that makes the same database again. It writes neither to `sqlite_schema` nor to the tables behind a
 // virtual one, which Synod refuses. Rule: a dump that is cut short has no COMMIT, and so loads nothing.
-import { quoted } from "../../../sqlite/shared/native/connection.js";
+import { quoted } from "../../../sql/text/quoted.js";
 import { ShellError } from "./answers.js";
 import { insertInto } from "./formats.js";
 import { literal, terminated } from "./literals.js";

@@ -1,7 +1,7 @@
 // What a person has typed, and has not run yet. Rule: a transaction that may write runs only when its end has been
 // typed. It has the cluster's only write lock, so every writer would otherwise wait while the person thinks.
 import { firstTokens, unquoted } from "../../../database/engine/sql-text.js";
-import { CONTROL_TOKENS, endsTransaction, kindOf } from "../../../database/sessions/statement-kind.js";
+import { CONTROL_TOKENS, endsTransaction, kindOf } from "../../../database/engine/statement-kind.js";
 import { type Item, ScriptReader } from "./script.js";
 
 export class Entry {

@@ -1,5 +1,5 @@
 // Writes values and statements as SQL that any SQLite reads back.
-import type { StoredValue } from "../../../sqlite/shared/native/connection.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
 import { printable } from "../printable.js";
 import { isComplete } from "./script.js";
 

@@ -1,7 +1,7 @@
 // Runs statements and commands, and prints their results. Rule: nothing runs after an error, and no transaction that
 // may write stays open. So the rest of a failed transaction can never run outside it.
 import { headOf } from "../../../database/engine/sql-text.js";
-import { kindOf } from "../../../database/sessions/statement-kind.js";
+import { kindOf } from "../../../database/engine/statement-kind.js";
 import { counted } from "../../format/counted.js";
 import { type Rows, ShellError } from "./answers.js";
 import type { Connection } from "./connection.js";

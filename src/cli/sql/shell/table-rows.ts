@@ -1,6 +1,7 @@
 // Reads all rows of a table as literals, in pages that fit an answer.
 import { isUtf8 } from "node:buffer";
-import { quoted, type StoredValue } from "../../../sqlite/shared/native/connection.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
+import { quoted } from "../../../sql/text/quoted.js";
 import { type Rows, ShellError } from "./answers.js";
 import { literal, textInHex } from "./literals.js";
 

@@ -4,8 +4,8 @@ import { type IncomingMessage, request as plainRequest } from "node:http";
 import { request as secureRequest } from "node:https";
 import { text } from "node:stream/consumers";
 import { messageOf } from "../../../base/thrown.js";
-import type { DatabaseFetch } from "../../../sqlite/shared/hrana/fetch-type.js";
-import type { HttpAnswer } from "../../../sqlite/shared/hrana/service.js";
+import type { DatabaseFetch } from "../../../sql/hrana/fetch-type.js";
+import type { HttpAnswer } from "../../../sql/hrana/service.js";
 
 /** Posts a pipeline to `baseUrl`, or else to the database that the user has named. */
 export type Transport = (body: string, baseUrl: string | null, signal: AbortSignal) => Promise<HttpAnswer>;

@@ -4,8 +4,8 @@
 import { assert } from "../../../base/assert.js";
 import { Random, type RandomHex } from "../../../base/random.js";
 import { StateCorrupt } from "../../../library/for-products/errors.js";
-import type { Column, Outcome, Result } from "../../shared/queries/results.js";
-import { errorOfDriver, foreignKeyFailed, refused, SqlError } from "../../shared/queries/sql-error.js";
+import type { Column, Outcome, Result } from "../../../sql/queries/results.js";
+import { errorOfDriver, foreignKeyFailed, refused, SqlError } from "../../../sql/queries/sql-error.js";
 import { ReplacedParent } from "../../shared/state/replaced-parents.js";
 import { flawsOfSchema } from "../../shared/state/schema-flaws.js";
 import { type Held, StateFile, type StateFileOptions } from "../../shared/state/state-file.js";

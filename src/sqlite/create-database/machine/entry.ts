@@ -3,7 +3,7 @@
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import { MachineMismatch } from "../../../library/for-products/errors.js";
-import type { StoredValue } from "../../shared/native/connection.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
 
 const KINDS = ["rows", "schema", "setting", "savepoint", "rollbackTo", "read"] as const;
 

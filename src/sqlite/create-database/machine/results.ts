@@ -1,9 +1,6 @@
 // Runs one statement on a connection, and collects what its client gets.
 
 import { createHash } from "node:crypto";
-import type { Connection, StoredValue } from "../../shared/native/connection.js";
-import type { DriverStatement } from "../../shared/native/driver.js";
-import { withAddress, withExactRowid } from "../../shared/native/exact-values.js";
 import {
   answerTooBig,
   bytesOf,
@@ -13,8 +10,12 @@ import {
   type Result,
   type Row,
   VALUE_BYTES,
-} from "../../shared/queries/results.js";
-import { SqlError } from "../../shared/queries/sql-error.js";
+} from "../../../sql/queries/results.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
+import type { Connection } from "../../shared/native/connection.js";
+import type { DriverStatement } from "../../shared/native/driver.js";
+import { withAddress, withExactRowid } from "../../shared/native/exact-values.js";
 import type { Step } from "./entry.js";
 
 const FORM = { bigints: true, arrays: true };

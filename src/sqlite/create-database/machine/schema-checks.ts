@@ -1,6 +1,6 @@
 // What a schema must not have, however a statement has brought it about. The text of a statement alone cannot tell.
 
-import { refused } from "../../shared/queries/sql-error.js";
+import { refused } from "../../../sql/queries/sql-error.js";
 import type { StateFile } from "../../shared/state/state-file.js";
 import { type Runnable, statementOf } from "../statements/statement.js";
 

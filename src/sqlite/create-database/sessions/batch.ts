@@ -1,7 +1,7 @@
 // A transaction whose statements all arrive at once, or a single statement. Its client has seen nothing until it is
 // committed, so it can be tried any number of times, and together with others.
-import { answerTooBig, type Outcome, type Outcomes } from "../../shared/queries/results.js";
-import { SqlError } from "../../shared/queries/sql-error.js";
+import { answerTooBig, type Outcome, type Outcomes } from "../../../sql/queries/results.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { LoggedTransaction, Step } from "../machine/entry.js";
 import type { Access } from "./access.js";

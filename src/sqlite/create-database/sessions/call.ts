@@ -1,7 +1,8 @@
 // A client's statement with its values, and its first run, in which it can still be refused.
-import type { StoredValue } from "../../shared/native/connection.js";
-import { bytesOf, type Outcome, type Result } from "../../shared/queries/results.js";
-import { SqlError } from "../../shared/queries/sql-error.js";
+
+import { bytesOf, type Outcome, type Result } from "../../../sql/queries/results.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Step } from "../machine/entry.js";
 import type { Runnable } from "../statements/statement.js";

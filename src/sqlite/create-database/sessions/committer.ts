@@ -1,11 +1,13 @@
 // Gets tried transactions into the log: proposes their entry, and says if it was skipped.
+
 import { OutcomeUnknown } from "../../../library/for-products/errors.js";
-import { busy } from "../../shared/queries/sql-error.js";
-import { NO_MAJORITY, WriteGate } from "../../shared/writers/write-gate.js";
+import { busy } from "../../../sql/queries/sql-error.js";
+import { NO_MAJORITY, WriteGate } from "../../../sql/writers/write-gate.js";
 import type { TrialEffect } from "../machine/database-state.js";
 import { type Entry, encodeEntry } from "../machine/entry.js";
 import type { Access } from "./access.js";
 import { membersWithOtherSqlite, tryOnOtherVersions } from "./mixed-versions.js";
+import { AnnouncedReservation } from "./reservation.js";
 import { checkRoom } from "./room.js";
 
 /**
@@ -18,7 +20,7 @@ export class Committer extends WriteGate {
   readonly #access: Access;
 
   constructor(access: Access, timeoutMs: number) {
-    super(access, timeoutMs, RESERVED_SHARE * timeoutMs);
+    super(access, timeoutMs, new AnnouncedReservation(access.replica, RESERVED_SHARE * timeoutMs));
     this.#access = access;
   }
 

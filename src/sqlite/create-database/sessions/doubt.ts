@@ -8,7 +8,7 @@ import {
   type StateCheck,
   WitnessMachine,
 } from "../../../library/for-products/replicas.js";
-import { NO_MAJORITY } from "../../shared/writers/write-gate.js";
+import { NO_MAJORITY } from "../../../sql/writers/write-gate.js";
 import type { DatabaseMachine } from "../machine/machine.js";
 
 /** The arrival of a digest wakes nobody. */

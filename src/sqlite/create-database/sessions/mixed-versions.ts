@@ -3,8 +3,8 @@
 // new query plan could give them other rows.
 import { decodeUtf8, encodeUtf8 } from "../../../base/utf8.js";
 import { isBusy } from "../../../library/for-products/errors.js";
-import { refused } from "../../shared/queries/sql-error.js";
-import { SqlTopic } from "../../shared/writers/topics.js";
+import { refused } from "../../../sql/queries/sql-error.js";
+import { SqlTopic } from "../../../sql/writers/topics.js";
 import { decodeEntry } from "../machine/entry.js";
 import type { Access } from "./access.js";
 

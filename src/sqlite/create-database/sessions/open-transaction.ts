@@ -2,10 +2,10 @@
 // Rule: once it has been rolled back behind the client's back, every statement fails until the client ends it.
 // Otherwise the rest would be committed one by one.
 
-import { sqlErrorOf } from "../../shared/queries/replica-errors.js";
-import type { Outcome } from "../../shared/queries/results.js";
-import { busy, idleForTooLong, SqlError } from "../../shared/queries/sql-error.js";
-import type { Client } from "../../shared/writers/writer-queue.js";
+import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
+import type { Outcome } from "../../../sql/queries/results.js";
+import { busy, idleForTooLong, SqlError } from "../../../sql/queries/sql-error.js";
+import type { Client } from "../../../sql/writers/writer-queue.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Call, Settings } from "./call.js";
 import type { Sessions } from "./sessions.js";

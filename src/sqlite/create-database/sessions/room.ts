@@ -2,8 +2,8 @@
 // Rule: such an entry is proposed only if all replicas that answer have the room.
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
 import { isBusy } from "../../../library/for-products/errors.js";
-import { SqlError } from "../../shared/queries/sql-error.js";
-import { SqlTopic } from "../../shared/writers/topics.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
+import { SqlTopic } from "../../../sql/writers/topics.js";
 import type { DatabaseMachine } from "../machine/machine.js";
 import type { DatabaseReplica } from "./access.js";
 

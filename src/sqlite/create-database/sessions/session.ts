@@ -1,15 +1,15 @@
 // What a connection is to SQLite: runs one client's statements, one after the other, in or outside a transaction.
 
-import { type Arguments, valuesFor } from "../../shared/queries/arguments.js";
-import { sqlErrorOf } from "../../shared/queries/replica-errors.js";
+import { type Arguments, valuesFor } from "../../../sql/queries/arguments.js";
+import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import {
   type Column,
   NO_RESULT,
   type Outcome,
   type Outcomes,
   type Result,
-} from "../../shared/queries/results.js";
-import { clientHasGone, refused, SqlError } from "../../shared/queries/sql-error.js";
+} from "../../../sql/queries/results.js";
+import { clientHasGone, refused, SqlError } from "../../../sql/queries/sql-error.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import { isRunnable, type Runnable, type Statement } from "../statements/statement.js";
 import { readBatch } from "./batch.js";

@@ -1,8 +1,8 @@
 // A transaction that spans calls. It is the list of its statements, with what the client has seen of each, and only
 // now and then a trial on the connection. Rule: it goes on from another state only if every result is the same there.
 
-import { answerTooBig, type Outcome } from "../../shared/queries/results.js";
-import { busy, SqlError, tooBig } from "../../shared/queries/sql-error.js";
+import { answerTooBig, type Outcome } from "../../../sql/queries/results.js";
+import { busy, SqlError, tooBig } from "../../../sql/queries/sql-error.js";
 import type { DatabaseState, TrialEffect } from "../machine/database-state.js";
 import type { Entry, Step } from "../machine/entry.js";
 import { fingerprintOf } from "../machine/results.js";

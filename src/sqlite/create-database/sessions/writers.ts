@@ -1,9 +1,9 @@
 // The writers of `createDatabase`. Batches that wait together share a trial and an entry. Rule: no client learns
 // anything of a trial until the state on which it ran is known to be the latest.
 import { NoSpace, OutcomeUnknown } from "../../../library/for-products/errors.js";
-import type { Outcomes } from "../../shared/queries/results.js";
-import { SqlError } from "../../shared/queries/sql-error.js";
-import { type Waiter, type WaitingBatch, WriterQueue } from "../../shared/writers/writer-queue.js";
+import type { Outcomes } from "../../../sql/queries/results.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
+import { type Waiter, type WaitingBatch, WriterQueue } from "../../../sql/writers/writer-queue.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Entry, LoggedTransaction } from "../machine/entry.js";
 import type { Access } from "./access.js";

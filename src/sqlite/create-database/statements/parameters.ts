@@ -1,8 +1,8 @@
 // Turns every form of parameter into a plain `?`, so that no driver's way to bind names or numbers has any effect.
-import type { Parameters } from "../../shared/queries/arguments.js";
-import { SqlError } from "../../shared/queries/sql-error.js";
-import { type Statement, textOf } from "../../shared/text/statements.js";
-import type { Token } from "../../shared/text/tokens.js";
+import type { Parameters } from "../../../sql/queries/arguments.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
+import { type Statement, textOf } from "../../../sql/text/statements.js";
+import type { Token } from "../../../sql/text/tokens.js";
 
 /** As in SQLite. */
 const MOST_PARAMETERS = 32_766;

@@ -1,6 +1,6 @@
 // What each pragma does here. Rule: none changes the connection for longer than a transaction, because all clients of
 // a replica share it, and the other replicas would not know.
-import { refused } from "../../shared/queries/sql-error.js";
+import { refused } from "../../../sql/queries/sql-error.js";
 
 /** They give the same rows on every replica. An argument names a table or an index. */
 export const OF_SCHEMA = [

@@ -1,11 +1,11 @@
 // Reads as much of a client's statement as it takes to know what to do with it. Rule: what passes can reach no file,
 // no extension and no table of Synod, and a write gives the same rows on every replica.
 import { messageOf } from "../../../base/thrown.js";
+import type { Parameters } from "../../../sql/queries/arguments.js";
+import { refused, SqlError } from "../../../sql/queries/sql-error.js";
+import { statementsIn, type Statement as Tokens, textOf } from "../../../sql/text/statements.js";
 import { Recent } from "../../shared/native/recent.js";
-import type { Parameters } from "../../shared/queries/arguments.js";
-import { refused, SqlError } from "../../shared/queries/sql-error.js";
 import { COMMAND, type Examined, examine, MIGRATION } from "../../shared/text/examine.js";
-import { statementsIn, type Statement as Tokens, textOf } from "../../shared/text/statements.js";
 import { withPlainParameters } from "./parameters.js";
 import { OF_SCHEMA, pragmaOf } from "./pragmas.js";
 

@@ -1,11 +1,12 @@
 // Prisma's SQLite reads a word in double quotes as text if no column has that name; our drivers refuse it. So such
 // words get single quotes. Rule: SQLite itself says which they are, on an empty database with the migrations so far.
 import { messageOf } from "../../../base/thrown.js";
-import { type Connection, quoted } from "../native/connection.js";
+import type { Migration } from "../../../sql/migrations/migration.js";
+import { quoted } from "../../../sql/text/quoted.js";
+import { replaceStatements, type Statement, statementsIn, textOf } from "../../../sql/text/statements.js";
+import { contentOf, type Token } from "../../../sql/text/tokens.js";
+import type { Connection } from "../native/connection.js";
 import { examine } from "../text/examine.js";
-import { replaceStatements, type Statement, statementsIn, textOf } from "../text/statements.js";
-import { contentOf, type Token } from "../text/tokens.js";
-import type { Migration } from "./migration.js";
 
 const UNKNOWN_WORD = /no such column: "([\s\S]*)" - should this be a string literal/;
 

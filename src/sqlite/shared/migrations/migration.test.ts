@@ -1,8 +1,8 @@
 // What makes two migrations the same, and the SQL of other migrators that runs here.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { sumOf } from "../../../sql/migrations/migration.js";
 import { anySql, column, execute, ORDERS, prismaFolder } from "../../machines-for-tests.js";
-import { sumOf } from "./migration.js";
 
 test("layout, comments and line ends do not make a migration another one, but everything else does", () => {
   const sql = "INSERT INTO notes\nVALUES ('a\nb', 1 - 2);\nDELETE FROM tags";

@@ -1,13 +1,12 @@
 // A connection to a database, which keeps the statements that it has prepared.
+
 import { messageOf } from "../../../base/thrown.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
 import type { DriverConnection, DriverStatement, SqliteDriver } from "./driver.js";
 import { ENTRY_BYTES, Recent } from "./recent.js";
 
 export const PAGE_BYTES = 4096;
 const KEPT_LOG_BYTES = 32 << 20;
-
-/** What SQLite passes to a function. Integers are bigints. */
-export type StoredValue = null | number | bigint | string | Uint8Array;
 
 /** How a statement gives its rows. */
 export interface RowForm {
@@ -219,8 +218,4 @@ function bytesIn(values: readonly unknown[]): number {
     else if (typeof value === "object" && value !== null) bytes += bytesIn(Object.values(value));
   }
   return bytes;
-}
-
-export function quoted(name: string): string {
-  return `"${name.replaceAll('"', '""')}"`;
 }

@@ -2,7 +2,8 @@
 // An error says what is wrong with "it".
 import { messageOf } from "../../../base/thrown.js";
 import { renameFile } from "../../../library/for-products/files.js";
-import { Connection, PAGE_BYTES, quoted, type Sqlite } from "../native/connection.js";
+import { quoted } from "../../../sql/text/quoted.js";
+import { Connection, PAGE_BYTES, type Sqlite } from "../native/connection.js";
 import { localErrorOf } from "../native/driver.js";
 import { LAST_ROWID } from "./row-digest.js";
 

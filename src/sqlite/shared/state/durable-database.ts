@@ -5,9 +5,9 @@ import { isNoSpace, noSpace } from "../../../base/no-space.js";
 import { messageOf } from "../../../base/thrown.js";
 import { MachineMismatch, StateClosed, StateCorrupt } from "../../../library/for-products/errors.js";
 import type { DurableState, StatePlace } from "../../../library/for-products/machines.js";
+import { refuseLoggedPages } from "../../../sql/files/other-form.js";
 import { DatabaseFiles } from "../files/database-files.js";
 import type { MachineName } from "../files/held-table.js";
-import { refuseLoggedPages } from "../files/other-form.js";
 import { damageIn, isUnreadableSchema } from "./integrity.js";
 import type { Held, StateFile, StateFileOptions } from "./state-file.js";
 

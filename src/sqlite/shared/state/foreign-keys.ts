@@ -1,5 +1,7 @@
 // Checks foreign keys as a commit would, within the transaction that many commands share.
-import { type Connection, quoted } from "../native/connection.js";
+
+import { quoted } from "../../../sql/text/quoted.js";
+import type { Connection } from "../native/connection.js";
 
 /**
  * SQLite counts the violations of deferred keys, but no driver shows the count. Only while it is not 0 does a new

@@ -3,7 +3,8 @@
 
 import type { CancelSignal } from "../../../base/cancel.js";
 import { messageOf } from "../../../base/thrown.js";
-import { Connection, quoted, type Sqlite } from "../native/connection.js";
+import { quoted } from "../../../sql/text/quoted.js";
+import { Connection, type Sqlite } from "../native/connection.js";
 import { localErrorOf, type SqliteDriver } from "../native/driver.js";
 import { storedFunctionsOf } from "../text/examine.js";
 import { type BackgroundReader, backgroundReader } from "./background-reader.js";

@@ -1,5 +1,5 @@
 // The most common uses of SQLite's time functions, computed here. Asking a second connection takes ten times as long.
-import type { StoredValue } from "../native/connection.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
 
 /** Only what every version of SQLite reads in the same way, and as it is written. */
 const TIME =

@@ -1,8 +1,9 @@
 // SQLite corrupts an index if an UPDATE replaces its row's own parent, and a foreign key with SET NULL or SET DEFAULT
 // then changes that row. All replicas would have the damage, so none could mend it. Rule: such a statement is undone.
+
+import { statementsIn } from "../../../sql/text/statements.js";
 import type { Connection } from "../native/connection.js";
 import { localErrorOf } from "../native/driver.js";
-import { statementsIn } from "../text/statements.js";
 import { findingsIn } from "./integrity.js";
 
 /** The tables in which deleting a row can change another, directly or through cascades. */

@@ -5,7 +5,9 @@ import { crc32 } from "node:zlib";
 import { crc32 as shortCrc32 } from "../../../base/crc32.js";
 import { EMPTY_DIGEST, mixNumber } from "../../../base/digest.js";
 import { encodeUtf8 } from "../../../base/utf8.js";
-import { type Connection, quoted, type StoredValue } from "../native/connection.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
+import { quoted } from "../../../sql/text/quoted.js";
+import type { Connection } from "../native/connection.js";
 import { localErrorOf } from "../native/driver.js";
 
 /** Part of the state, so the same on every replica. */

@@ -1,9 +1,9 @@
 // Finds the tables and triggers that SQLite accepts, but with which a replica would refuse the writes.
 import { isUtf8 } from "node:buffer";
+import { statementsIn } from "../../../sql/text/statements.js";
 import { errorsOfWriting } from "../migrations/double-quotes.js";
 import type { Connection } from "../native/connection.js";
 import { storedFunctionsOf } from "../text/examine.js";
-import { statementsIn } from "../text/statements.js";
 import { TIME_FUNCTIONS } from "./time-and-chance.js";
 
 const FUNCTIONS = [...Object.keys(TIME_FUNCTIONS), "total_changes"];

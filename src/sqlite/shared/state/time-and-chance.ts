@@ -1,7 +1,8 @@
 // Replaces the functions of SQL that would differ between replicas. They get the time and the random numbers of the
 // command, also in defaults, triggers and views, and in parameters.
 import { Random } from "../../../base/random.js";
-import { Connection, type StoredValue } from "../native/connection.js";
+import type { StoredValue } from "../../../sql/queries/stored-value.js";
+import { Connection } from "../native/connection.js";
 import type { SqliteDriver } from "../native/driver.js";
 import { storedFunctionsOf } from "../text/examine.js";
 import { quickTime } from "./quick-times.js";

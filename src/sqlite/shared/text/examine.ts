@@ -1,9 +1,9 @@
 // Reads as much of SQL as it takes to say who may run a statement. Rule: nothing may end the transaction that many
 // commands share, or change the connection, because a restart would undo that.
 
-import { statementsOf } from "./statements.js";
+import { statementsOf } from "../../../sql/text/statements.js";
+import type { Token } from "../../../sql/text/tokens.js";
 import { termsIn } from "./terms.js";
-import type { Token } from "./tokens.js";
 
 /** Each may do what those before it may. */
 export const QUERY = 0;

@@ -1,6 +1,6 @@
 // The tokens as `examine` reads them: without operators, and with each parameter in one piece. Its verdicts are given
 // again when a log is replayed, so the odd cases here must stay as they are.
-import { type Token, tokensIn } from "./tokens.js";
+import { type Token, tokensIn } from "../../../sql/text/tokens.js";
 
 const WORD = /^[\w$\u0080-\uffff]/;
 /** `?1and` is a parameter and a word, and of several signs before a name only the last one counts. */

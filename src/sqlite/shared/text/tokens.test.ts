@@ -1,8 +1,8 @@
 // Stored checksums and the replay of old logs depend on how SQL is cut, also where it is odd or wrong.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { tokensIn } from "../../../sql/text/tokens.js";
 import { termsIn } from "./terms.js";
-import { tokensIn } from "./tokens.js";
 
 /** With this pattern, Synod 0.5.0 has decided which statements of a command to refuse. */
 const RELEASED_TERM =

@@ -1,0 +1,83 @@
+// A worker's end of a link. It reads from shared memory and from the file, and asks the main thread for the rest.
+import { closeSync, openSync } from "node:fs";
+import { receiveMessageOnPort } from "node:worker_threads";
+import { assert } from "../../../base/assert.js";
+import { BLOCK_BYTES, type BlockSource, blockCount, released, type Snapshot, Unreadable } from "../blocks.js";
+import type { ReadableFile } from "../files/disk.js";
+import { readableFile } from "../files/node-disk.js";
+import { type BlockLink, type BlockReply, type BlockRequest, LinkState } from "./link.js";
+import { isRetired, readShared, type TableMemory } from "./shared-table.js";
+
+/** A scan gets this many blocks with each request, as after a large transaction that is not saved yet. */
+const READ_AHEAD = 32;
+
+interface Attachment {
+  readonly memory: TableMemory;
+  readonly file: (ReadableFile & { readonly descriptor: number }) | null;
+}
+
+export class WorkerBlocks implements BlockSource {
+  readonly #link: BlockLink;
+  readonly #isOnDisk: boolean;
+  readonly #buffer = new Uint8Array(BLOCK_BYTES);
+  #attached: Attachment | null = null;
+  /** The blocks of the last reply. */
+  #fetched = { version: 0, first: 0, count: 0, bytes: new Uint8Array(0) };
+
+  constructor(link: BlockLink, isOnDisk = true) {
+    this.#isOnDisk = isOnDisk;
+    this.#link = link;
+  }
+
+  readBlock(snapshot: Snapshot, block: number): Uint8Array {
+    const attached = this.#attach();
+    if (attached !== null && readShared(attached.memory, attached.file, snapshot, block, this.#buffer))
+      return this.#buffer;
+    const { version, first, count } = this.#fetched;
+    const isSame = version === snapshot.version;
+    if (!isSame || block < first || block >= first + count)
+      this.#fetch(snapshot, block, isSame && block === first + count ? READ_AHEAD : 1);
+    const at = (block - this.#fetched.first) * BLOCK_BYTES;
+    return this.#fetched.bytes.subarray(at, at + BLOCK_BYTES);
+  }
+
+  #fetch(snapshot: Snapshot, first: number, most: number): void {
+    const count = Math.min(most, blockCount(snapshot.size) - first);
+    const reply = this.#ask({ kind: "blocks", snapshot, first, count });
+    assert(reply.kind === "blocks" && count > 0, "the reply has the block");
+    this.#fetched = { version: snapshot.version, first, count, bytes: reply.bytes };
+  }
+
+  /** Null if the file has just been replaced or set aside. */
+  #attach(): Attachment | null {
+    if (this.#attached !== null) {
+      if (!isRetired(this.#attached.memory)) return this.#attached;
+      if (this.#attached.file !== null) closeSync(this.#attached.file.descriptor);
+      this.#attached = null;
+    }
+    const reply = this.#ask({ kind: "file" });
+    assert(reply.kind === "file", "the reply has the file");
+    const { path, memory } = reply.file;
+    try {
+      const descriptor = this.#isOnDisk ? openSync(path, "r") : null;
+      const file = descriptor === null ? null : { ...readableFile(path, descriptor), descriptor };
+      this.#attached = { memory, file };
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+    }
+    return this.#attached;
+  }
+
+  #ask(request: BlockRequest): BlockReply {
+    const { port, state } = this.#link;
+    Atomics.compareExchange(state, 0, LinkState.idle, LinkState.asked);
+    port.postMessage(request);
+    // The wake-up for the last request can arrive during this one.
+    while (Atomics.load(state, 0) === LinkState.asked) Atomics.wait(state, 0, LinkState.asked);
+    if (Atomics.load(state, 0) === LinkState.closed) throw released();
+    const reply = receiveMessageOnPort(port)?.message as BlockReply | undefined;
+    assert(reply !== undefined, "the reply is posted before the worker is woken");
+    if (reply.kind !== "failed") return reply;
+    throw reply.reason === null ? new Error(reply.message) : new Unreadable(reply.reason, reply.message);
+  }
+}

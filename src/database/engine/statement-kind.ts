@@ -1,0 +1,74 @@
+// Where a statement is sent first, by its first words. Only the kinds that control transactions must be exact: SQLite
+// takes libSQL's READONLY for a name, and a transaction needs its turn before it begins. Otherwise the lock decides.
+import { headOf } from "./sql-text.js";
+
+export type StatementKind =
+  | "begin"
+  | "beginReadOnly"
+  | "commit"
+  | "rollback"
+  | "savepoint"
+  | "release"
+  | "rollbackTo"
+  | "temporary"
+  | "write"
+  | "pragma"
+  | "read";
+
+const NAME = String.raw`(?:[\w$\u0080-\uffff]+|(?:'[^']*')+|(?:"[^"]*")+|(?:\x60[^\x60]*\x60)+|\[[^\]]*\])`;
+const TRANSACTION = `(?: TRANSACTION(?: ${NAME})?)?`;
+const BEGIN = "BEGIN(?: DEFERRED| IMMEDIATE| EXCLUSIVE)?";
+const CONTROLS = Object.entries({
+  beginReadOnly: `${BEGIN}(?: TRANSACTION)? READONLY(?: TRANSACTION)?`,
+  begin: `${BEGIN}${TRANSACTION}`,
+  commit: `(?:COMMIT|END)${TRANSACTION}`,
+  rollback: `ROLLBACK${TRANSACTION}`,
+  rollbackTo: `ROLLBACK${TRANSACTION} TO(?: SAVEPOINT)? ${NAME}`,
+  savepoint: `SAVEPOINT ${NAME}`,
+  release: `RELEASE(?: SAVEPOINT)? ${NAME}`,
+}).map(([kind, pattern]) => ({ kind: kind as StatementKind, pattern: new RegExp(`^${pattern}$`) }));
+/** More than any of them has. */
+export const CONTROL_TOKENS = 7;
+
+const TEMPORARY = /^CREATE (?:TEMP |TEMPORARY |(?:VIRTUAL )?\w+ (?:IF NOT EXISTS )?\W?TEMP\W? \.)/;
+const CONTROLLING = ["BEGIN", "COMMIT", "END", "ROLLBACK", "SAVEPOINT", "RELEASE"];
+const WRITING = [
+  "INSERT",
+  "UPDATE",
+  "DELETE",
+  "REPLACE",
+  "CREATE",
+  "DROP",
+  "ALTER",
+  "VACUUM",
+  "ANALYZE",
+  "REINDEX",
+];
+
+/** What is malformed counts as a read, and gets its error from SQLite. */
+export function kindOf(sql: string): StatementKind {
+  const verb = headOf(sql, 1);
+  if (verb === "CREATE" && TEMPORARY.test(headOf(sql, 8))) return "temporary";
+  if (WRITING.includes(verb)) return "write";
+  if (!CONTROLLING.includes(verb)) return verb === "PRAGMA" ? "pragma" : "read";
+  const head = headOf(sql, CONTROL_TOKENS);
+  return CONTROLS.find(({ pattern }) => pattern.test(head))?.kind ?? "read";
+}
+
+export function isControl(kind: StatementKind): boolean {
+  return CONTROLS.some((control) => control.kind === kind);
+}
+
+export function isDeferredBegin(sql: string): boolean {
+  return kindOf(sql) === "begin" && !/^BEGIN (?:IMMEDIATE|EXCLUSIVE)$/.test(headOf(sql, 2));
+}
+
+export function endsTransaction(kind: StatementKind): boolean {
+  return kind === "commit" || kind === "rollback";
+}
+
+/** Null unless the statement turns foreign keys on or off, in the words that libSQL's clients use. */
+export function foreignKeysSetBy(sql: string): boolean | null {
+  const value = /^PRAGMA FOREIGN_KEYS = (ON|OFF)$/.exec(headOf(sql, 5))?.[1];
+  return value === undefined ? null : value === "ON";
+}

@@ -1,0 +1,61 @@
+// A commit whose outcome is unknown may rest in the log of a minority, where a later leader finds it. But once a later
+// command of the same replica has been executed, it has had its effect, or never will (X1).
+// Rule 9: a read that follows such a commit on its replica gives the final answer, so it first proposes such a command.
+import { OutcomeUnknown, Unavailable } from "../../../../library/for-products/errors.js";
+import { FIRST_ID } from "../../../blocks/blocks.js";
+import type { PageReplica } from "../machine.js";
+import { propose } from "./commit.js";
+
+export class UnknownCommits {
+  readonly #replica: PageReplica;
+  /** How many commits of this process have ended as unknown. */
+  #count = 0;
+  /** So many of those are fenced. It is -1 until those of earlier processes are. */
+  #fenced = -1;
+  /** The fence that is in flight, which all reads share unless a later commit needs another. */
+  #fence: { readonly count: number; readonly done: Promise<void> } | null = null;
+
+  constructor(replica: PageReplica) {
+    this.#replica = replica;
+  }
+
+  /** Call this before a client is told. */
+  add(): void {
+    this.#count += 1;
+  }
+
+  /** It is false until the replica has opened its directory, and so knows whether it has run before. */
+  get areSettled(): boolean {
+    if (this.#fenced === this.#count) return true;
+    const { incarnation, roster } = this.#replica;
+    // A lone replica chooses all that its log has before it answers a read.
+    return this.#count === 0 && (incarnation === 1 || roster?.members.length === 1);
+  }
+
+  /** Rejects like a read. */
+  fence(): Promise<void> {
+    const count = this.#count;
+    if (this.#fence?.count !== count) this.#fence = { count, done: this.#propose(count) };
+    return this.#fence.done;
+  }
+
+  async #propose(count: number): Promise<void> {
+    try {
+      // No transaction has this id, so the entry changes nothing.
+      await propose(
+        this.#replica,
+        { kind: "abort", id: FIRST_ID },
+        undefined,
+        this.#replica.options.requestTimeoutMs,
+      );
+      this.#fenced = Math.max(this.#fenced, count);
+    } catch (error) {
+      if (!(error instanceof OutcomeUnknown)) throw error;
+      throw new Unavailable(
+        `this replica cannot tell yet how its earlier writes have ended: ${error.message}`,
+      );
+    } finally {
+      if (this.#fence?.count === count) this.#fence = null;
+    }
+  }
+}

@@ -1,0 +1,136 @@
+// What all sessions of a replica share.
+import { WitnessMachine, waitUntil } from "../../../library/for-products/replicas.js";
+import { busy, refused } from "../../../sql/queries/sql-error.js";
+import type { SomeReplica } from "../../../sql/writers/some-replica.js";
+import { type GateAccess, WriteGate } from "../../../sql/writers/write-gate.js";
+import type { Timeouts } from "../../../sql/writers/writer-queue.js";
+import type { Snapshot, StateId } from "../../blocks/blocks.js";
+import { MemoryBudget } from "../../engine/memory-budget.js";
+import { InPlace } from "../../tasks/in-place.js";
+import { Observations } from "../../tasks/observations.js";
+import type { Pages } from "../pages/pages.js";
+import type { Chain } from "../pages/proposing/chain.js";
+import type { ThreadPlatform } from "../workers/port.js";
+import type { ThreadContext } from "../workers/thread.js";
+import { ThreadPool } from "../workers/thread-pool.js";
+import { Freshness } from "./freshness.js";
+
+export interface SessionTimeouts extends Timeouts {
+  readonly statementTimeoutMs: number;
+  readonly maxAgeMs?: number;
+  readonly doubleQuotedText?: boolean;
+  /** Default: one of its own, without a limit. */
+  readonly memory?: MemoryBudget;
+}
+
+export class Context implements GateAccess {
+  readonly replica: SomeReplica;
+  readonly pages: Pages;
+  readonly timeouts: SessionTimeouts;
+  readonly chain: Chain;
+  readonly #freshness: Freshness;
+  readonly gate: WriteGate;
+  readonly threads: ThreadPool;
+  readonly inPlace: InPlace;
+  readonly memory: MemoryBudget;
+  /** It settles when the reads that have found no memory have had their turns. */
+  readsWithoutMemory: Promise<unknown> = Promise.resolve();
+  readonly observations = new Observations();
+  /** These streams are about to get their first temporary objects, and already count towards the limit on those. */
+  readonly futureTenants = new Set<number>();
+  /** The database's status shows these messages. Whoever raises one deletes it when it no longer applies. */
+  readonly alarms = new Set<string>();
+  /** Each run of the program's work in `exclusively` has a new symbol here. Between runs, it is null. */
+  exclusiveWork: symbol | null = null;
+  /**
+   * This counts the calls that have failed with `SQLITE_BUSY`, as calls do without a majority. A live query that fails
+   * tries again if the count has grown meanwhile.
+   */
+  busyCalls = 0;
+  /** Since when the transaction that has this replica's turn has waited for its client. Otherwise it is infinite. */
+  silentSince = Number.POSITIVE_INFINITY;
+  /** This is the number of the newest stream. No number is used twice. */
+  #streams = 0;
+
+  constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {
+    const { clock } = replica;
+    this.replica = replica;
+    this.pages = pages;
+    this.timeouts = timeouts;
+    this.chain = pages.chain;
+    this.gate = new WriteGate(this, timeouts.busyTimeoutMs);
+    this.memory = timeouts.memory ?? new MemoryBudget(Number.POSITIVE_INFINITY);
+    const forThreads: ThreadContext = {
+      platform,
+      clock,
+      memory: this.memory,
+      sqlNow: () => pages.now(),
+      report: (fault, cause) => replica.report(fault, cause),
+    };
+    this.threads = new ThreadPool(forThreads, timeouts.busyTimeoutMs);
+    this.inPlace = new InPlace(forThreads);
+    this.#freshness = new Freshness(replica, pages, timeouts.maxAgeMs ?? 0);
+    this.#freshness
+      .keepUp(() => this.refusalOfWitness !== null)
+      .catch((error: unknown) =>
+        replica.report("this replica no longer keeps itself fresh for maxAgeMs", error),
+      );
+  }
+
+  get refusalOfWitness(): Error | null {
+    const { replica } = this;
+    return replica.hasMachine && replica.machine instanceof WitnessMachine
+      ? refused(replica.machine.refusal.message)
+      : null;
+  }
+
+  get position(): StateId {
+    return this.pages.current.id;
+  }
+
+  get needsFence(): boolean {
+    return !this.pages.unknownCommits.areSettled;
+  }
+
+  catchUp(): Promise<void> {
+    const refusal = this.refusalOfWitness;
+    if (refusal !== null) return Promise.reject(refusal);
+    return this.needsFence ? this.#catchUpAndFence() : this.#freshness.catchUp();
+  }
+
+  /** Rule 9. The read comes first, so that a replica which is cut off or behind adds nothing to the log. */
+  async #catchUpAndFence(): Promise<void> {
+    await this.#freshness.catchUp();
+    if (this.needsFence) await this.pages.unknownCommits.fence();
+  }
+
+  /** Pins a state that has all that was committed before the call. */
+  async pinLatest(): Promise<Snapshot> {
+    await this.catchUp();
+    return this.pages.pin();
+  }
+
+  /** The same, but the state may be as old as `maxAgeMs` allows. */
+  pinRecent(): Promise<Snapshot> {
+    const isFresh = this.#freshness.isFresh && !this.needsFence;
+    return isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
+  }
+
+  /** After a start, no statement runs until the clock has been compared with another (T1). */
+  async untilTimeIsReady(): Promise<void> {
+    const { replica } = this;
+    await waitUntil(replica, () => replica.isTimeReady, { at: this.gate.deadline() });
+    replica.checkOpen();
+    if (!replica.isTimeReady) throw busy("no other replica has confirmed the time: check the links to them");
+  }
+
+  newStream(): number {
+    this.#streams += 1;
+    return this.#streams;
+  }
+
+  raiseAlarm(alarm: string): void {
+    this.alarms.add(alarm);
+    this.replica.report(alarm);
+  }
+}

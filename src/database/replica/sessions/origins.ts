@@ -1,0 +1,60 @@
+// Where a session comes from, and what follows from that.
+
+export interface OriginPolicy {
+  /**
+   * When its statements have no time limit. Exclusive work may use the database's own fetch, and nothing tells those
+   * calls from the program's others.
+   */
+  readonly unlimited: "always" | "besideExclusiveWork" | "never";
+  /** When `idleTransactionMs` ends its transaction. */
+  readonly idleTimeout: "always" | "unlessUnlimited" | "never";
+  /** Whether `maxAgeMs` applies to its reads. */
+  readonly mayReadRecent: boolean;
+  /** It writes in turns of its own, which last until the commit is applied, and for as long as foreign keys are off. */
+  readonly writesAlone: boolean;
+  /** A plain `BEGIN` cannot fail, because the turn is taken with the first statement. */
+  readonly defersBegin: boolean;
+  /** Its transactions see no rows that may get lost, because ORMs would hide an error of `ROLLBACK`. */
+  readonly confirmsEachResult: boolean;
+  /** See `table-rebuild.ts`. */
+  readonly watchesRebuilds: boolean;
+  /** What its client should do after the loss of temporary tables. */
+  readonly adviceAfterLoss: string;
+}
+
+/** A stream of this process. */
+const PROGRAM: OriginPolicy = {
+  unlimited: "besideExclusiveWork",
+  idleTimeout: "always",
+  mayReadRecent: true,
+  writesAlone: false,
+  defersBegin: false,
+  confirmsEachResult: false,
+  watchesRebuilds: false,
+  adviceAfterLoss: "open a new one",
+};
+
+export const POLICIES = {
+  program: PROGRAM,
+  /** A stream of a listener. */
+  port: { ...PROGRAM, unlimited: "never", mayReadRecent: false },
+  /** The one connection of exclusive work. */
+  migrator: {
+    ...PROGRAM,
+    unlimited: "always",
+    idleTimeout: "never",
+    mayReadRecent: false,
+    writesAlone: true,
+  },
+  /** A connection of `database.sqlite3`. */
+  lasting: {
+    ...PROGRAM,
+    idleTimeout: "unlessUnlimited",
+    defersBegin: true,
+    confirmsEachResult: true,
+    watchesRebuilds: true,
+    adviceAfterLoss: "create them again",
+  },
+} satisfies Record<string, OriginPolicy>;
+
+export type Origin = keyof typeof POLICIES;

@@ -1,0 +1,101 @@
+// Puts together all that runs SQL on one replica. It takes time and chance only from the replica and the threads'
+// platform, so simulators run it as it is.
+
+import { MOST_ANSWER_BYTES } from "../../../sql/api/listen-options.js";
+import type { Backend } from "../../../sql/hrana/backend.js";
+import { refused } from "../../../sql/queries/sql-error.js";
+import { LockKeeper } from "../../../sql/writers/lock-keeper.js";
+import type { SomeReplica } from "../../../sql/writers/some-replica.js";
+import { decodeValues, NEW_STREAM, type StreamValues } from "../../engine/stream-values.js";
+import type { Pages } from "../pages/pages.js";
+import type { ThreadPlatform } from "../workers/port.js";
+import { Context, type SessionTimeouts } from "./context.js";
+import { startIntegrityChecks } from "./integrity-checks.js";
+import { LastingConnection } from "./lasting-connection.js";
+import type { Origin } from "./origins.js";
+import { OwnStream } from "./own-stream.js";
+import { Session } from "./session.js";
+import { SharedConnection } from "./shared-connection.js";
+import { Writers } from "./writers.js";
+
+/** Calls and transactions of this process that are open at a time. */
+export const MOST_OWN_STREAMS = 65_536;
+/** A connection that lasts has no earlier stream, so `changes()` and `last_insert_rowid()` are never refused. */
+const NEW_CONNECTION = { ...NEW_STREAM, hasInserted: true, hasWritten: true };
+
+export class Sessions {
+  readonly context: Context;
+  readonly writers: Writers;
+  /** This is the connection of the running exclusive work, which nested calls share. It is null once that is closed. */
+  #shared: SharedConnection | null = null;
+
+  /** Once for a replica. The threads end when it stops. */
+  constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {
+    this.context = new Context(replica, pages, platform, timeouts);
+    this.writers = new Writers(this.context);
+    new LockKeeper(replica);
+    const stopChecks = startIntegrityChecks(this.context);
+    const stopObserving = replica.waiters.observe(() => {
+      if (replica.isOpen) return;
+      stopObserving();
+      stopChecks();
+      void this.context.threads.close();
+    });
+  }
+
+  backend(origin: Origin): Backend {
+    const { context, writers } = this;
+    return {
+      replica: context.replica,
+      memory: context.memory,
+      idleTransactionMs: context.timeouts.idleTransactionMs,
+      open(state) {
+        const values = state === undefined ? NEW_STREAM : decodeValues(state);
+        return values === null ? undefined : new OwnStream(new Session(context, writers, origin, values));
+      },
+    };
+  }
+
+  connect(pragmas: StreamValues["pragmas"]): LastingConnection {
+    return new LastingConnection(
+      this.context,
+      new Session(this.context, this.writers, "lasting", { ...NEW_CONNECTION, pragmas }),
+    );
+  }
+
+  /** Close it afterwards. */
+  migratorSession(): Session {
+    return new Session(this.context, this.writers, "migrator", NEW_CONNECTION);
+  }
+
+  exclusively<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
+    // There is a connection already only for a call from within other work.
+    return this.writers.exclusively(() =>
+      this.#shared === null ? this.#withConnection(work) : work(this.#shared),
+    );
+  }
+
+  async #withConnection<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
+    const limits = { maxAnswerBytes: MOST_ANSWER_BYTES, maxStreams: MOST_OWN_STREAMS };
+    const shared = new SharedConnection(this.migratorSession(), this.backend("migrator"), limits);
+    this.#shared = shared;
+    this.context.exclusiveWork = Symbol();
+    let result: T;
+    let wasOpen: boolean;
+    try {
+      result = await work(shared);
+    } catch (error) {
+      shared.abandon();
+      throw error;
+    } finally {
+      this.context.exclusiveWork = null;
+      wasOpen = await shared.close();
+      this.#shared = null;
+    }
+    if (wasOpen)
+      throw refused(
+        "the work of exclusively() has left a transaction open, so that is rolled back: end it with COMMIT",
+      );
+    return result;
+  }
+}

@@ -1,0 +1,175 @@
+// The workers of one replica. They start when they are needed, and end when they have been idle or have grown large.
+// Writes run in one worker. A connection with temporary objects cannot leave it, so then writes move on to another.
+
+import { busy, clientHasGone, SqlError } from "../../../sql/queries/sql-error.js";
+import type { Client } from "../../../sql/writers/writer-queue.js";
+import { Thread, type ThreadContext, WATCH_MS } from "./thread.js";
+
+const MOST_READERS = 8;
+const LEAST_READERS = 4;
+/** About what a reader takes outside the budget for answers. So a small process has fewer of them. */
+const READER_BYTES = 28 << 20;
+const MOST_WRITERS = 4;
+const IDLE_MS = 30_000;
+
+interface WaitingRead {
+  readonly client: Client;
+  readonly since: number;
+  resolve(thread: Thread): void;
+  reject(error: unknown): void;
+}
+
+export class ThreadPool {
+  readonly #context: ThreadContext;
+  readonly #busyTimeoutMs: number;
+  /** There are at most `MOST_READERS`. One that has ended stays in the list until a reader is next needed. */
+  #readers: Thread[] = [];
+  /** Only these workers keep connections for streams. There are at most `MOST_WRITERS`, and some may have ended. */
+  #writers: Thread[] = [];
+  /** These reads wait for a free reader, oldest first. The limit on streams bounds their number. */
+  #waiting: WaitingRead[] = [];
+  /** The timer is set whenever reads wait. It rejects those that are late or abandoned, and tries the rest again. */
+  #waitTimer: unknown;
+  /** This timer ends idle workers. Starting a worker sets it, and it repeats while either list has a spare one. */
+  #idleTimer: unknown;
+  /** Once this is set, no worker is started. It resolves when those in both lists have ended. */
+  #closed: Promise<unknown> | null = null;
+
+  constructor(context: ThreadContext, busyTimeoutMs: number) {
+    this.#context = context;
+    this.#busyTimeoutMs = busyTimeoutMs;
+  }
+
+  /** How many streams have temporary objects. */
+  get tenants(): number {
+    return this.#writers.reduce((sum, { isAlive, tenants }) => sum + (isAlive ? tenants.size : 0), 0);
+  }
+
+  /** A worker that may keep connections: `home`, or else the one with the least other work. `release` it. */
+  takeWriter(home: Thread | null): Thread {
+    const thread = home ?? this.#quietestWriter();
+    thread.users += 1;
+    return thread;
+  }
+
+  #quietestWriter(): Thread {
+    const loadOf = ({ users, tenants }: Thread): number => users + tenants.size;
+    this.#writers = this.#writers.filter(({ isAlive }) => isAlive);
+    const [quietest] = this.#writers.toSorted((a, b) => loadOf(a) - loadOf(b));
+    if (quietest !== undefined && (loadOf(quietest) === 0 || this.#writers.length === MOST_WRITERS))
+      return quietest;
+    return this.#start(this.#writers);
+  }
+
+  /** Resolves with a worker that does nothing else. `release` it. */
+  takeReader(client: Client): Promise<Thread> {
+    return new Promise((resolve, reject) => {
+      this.#waiting.push({ client, since: this.#context.clock.now(), resolve, reject });
+      this.#serveReads();
+    });
+  }
+
+  release(thread: Thread): void {
+    thread.users -= 1;
+    endIfBloated(thread);
+    if (thread.users === 0) thread.setMemoryAside();
+    if (this.#waiting.length > 0) this.#serveReads();
+  }
+
+  /** Closes the connection of a stream with temporary objects. */
+  evict(home: Thread, stream: number): void {
+    home.drop(stream);
+    endIfBloated(home);
+  }
+
+  /** Ends all statements. */
+  async close(): Promise<void> {
+    this.#closed ??= Promise.all([...this.#readers, ...this.#writers].map((thread) => thread.end(closed())));
+    this.#context.clock.cancel(this.#waitTimer);
+    this.#context.clock.cancel(this.#idleTimer);
+    for (const { reject } of this.#waiting.splice(0)) reject(closed());
+    await this.#closed;
+  }
+
+  #start(group: Thread[]): Thread {
+    if (this.#closed !== null) throw closed();
+    const thread = new Thread(this.#context);
+    group.push(thread);
+    this.#endIdleLater();
+    return thread;
+  }
+
+  #serveReads(): void {
+    const { clock } = this.#context;
+    this.#readers = this.#readers.filter(({ isAlive }) => isAlive);
+    while (this.#waiting.length > 0) {
+      const free = this.#readers.find(isIdle);
+      if (free === undefined && !this.#mayAddReader()) {
+        this.#waitTimer ??= clock.at(clock.now() + WATCH_MS, () => this.#reviewWaiting());
+        return;
+      }
+      const { resolve, reject } = this.#waiting.shift()!;
+      try {
+        const thread = free ?? this.#start(this.#readers);
+        thread.users += 1;
+        thread.usedAt = clock.now();
+        resolve(thread);
+      } catch (error) {
+        reject(error);
+      }
+    }
+  }
+
+  /** More readers than cores help only if all of them have slow statements. */
+  #mayAddReader(): boolean {
+    const { clock, platform, memory } = this.#context;
+    const most = Math.min(
+      MOST_READERS,
+      Math.max(LEAST_READERS, Math.floor(memory.totalBytes / READER_BYTES)),
+    );
+    const areSlow = this.#readers.every(({ usedAt }) => clock.now() >= usedAt + 4 * WATCH_MS);
+    return this.#readers.length < most && (this.#readers.length < platform.cores || areSlow);
+  }
+
+  #reviewWaiting(): void {
+    const oldest = this.#context.clock.now() - this.#busyTimeoutMs;
+    const all = this.#waiting;
+    this.#waitTimer = undefined;
+    this.#waiting = [];
+    for (const read of all) {
+      if (read.client.isGone) read.reject(clientHasGone());
+      else if (read.since > oldest) this.#waiting.push(read);
+      else
+        read.reject(
+          busy(
+            `other reads have kept all threads busy for ${this.#busyTimeoutMs} ms: run fewer slow ones at a time`,
+          ),
+        );
+    }
+    this.#serveReads();
+  }
+
+  #endIdleLater(): void {
+    const { clock } = this.#context;
+    this.#idleTimer ??= clock.at(clock.now() + IDLE_MS, () => {
+      this.#idleTimer = undefined;
+      // The first of each kind stays, because starting one takes longer than most statements.
+      const others = [...this.#readers.slice(1), ...this.#writers.slice(1)];
+      for (const thread of others)
+        if (isIdle(thread) && clock.now() >= thread.usedAt + IDLE_MS) void thread.end();
+      if (others.some(({ isAlive }) => isAlive)) this.#endIdleLater();
+    });
+  }
+}
+
+function isIdle({ users, tenants }: Thread): boolean {
+  return users === 0 && tenants.size === 0;
+}
+
+function endIfBloated(thread: Thread): void {
+  if (thread.isBloated && isIdle(thread)) void thread.end();
+}
+
+function closed(): SqlError {
+  return new SqlError("CLOSED", "the database is closed");
+}

@@ -1,0 +1,103 @@
+// The options of `listen`, and their checks. Types here name nothing of Node.js, whose types a program may lack.
+import type { HostPort } from "../../base/host-port.js";
+import { checkKnown } from "../../base/known-options.js";
+import { parseAddress, shown } from "../../library/for-products/files.js";
+
+export interface ListenOptions {
+  /** `host:port`, such as `127.0.0.1:8080`. With port 0, the system chooses one. */
+  readonly address: string;
+  /**
+   * Behind a load balancer: the URL at which clients reach this very replica, such as `https://db-1:8080`. They
+   * send the rest of a transaction there. Default: they keep the URL that they have.
+   */
+  readonly url?: string | undefined;
+  /** Random text of at least 16 characters. A client that has it can read and change everything. Required. */
+  readonly authToken: string | undefined;
+  /** A certificate and its key, each as PEM or as the path of a PEM file. Default: plain HTTP. */
+  readonly tls?: { readonly cert: string | Uint8Array; readonly key: string | Uint8Array } | undefined;
+  /** Default: 32 MiB. */
+  readonly maxRequestBytes?: number | undefined;
+  /** Of the rows in one answer, roughly. Default: 32 MiB. */
+  readonly maxAnswerBytes?: number | undefined;
+  /** How many calls and transactions may be open at a time. Default: 1000. */
+  readonly maxStreams?: number | undefined;
+}
+
+/** A port on which the database is served. */
+export interface DatabaseListener {
+  /** For clients, such as `http://127.0.0.1:8080`. */
+  readonly url: string;
+  /** Frees the port, and rolls back the transactions of its clients. Closing the database does this too. */
+  close(): Promise<void>;
+}
+
+export interface CheckedListenOptions extends HostPort, Pick<ListenOptions, "tls" | "url"> {
+  readonly authToken: string;
+  readonly maxRequestBytes: number;
+  readonly maxAnswerBytes: number;
+  readonly maxStreams: number;
+}
+
+export const LEAST_TOKEN_LENGTH = 16;
+/** An answer is one string, whose length V8 limits. Escapes can make a text six times as long. */
+export const MOST_ANSWER_BYTES = 80 << 20;
+
+/** Throws a `TypeError` that names an invalid option. */
+export function checkListenOptions(options: ListenOptions): CheckedListenOptions {
+  checkKnown("listen", options, [
+    "address",
+    "url",
+    "authToken",
+    "tls",
+    "maxRequestBytes",
+    "maxAnswerBytes",
+    "maxStreams",
+  ]);
+  const {
+    address,
+    authToken,
+    tls,
+    maxRequestBytes = 32 << 20,
+    maxAnswerBytes = 32 << 20,
+    maxStreams = 1000,
+  } = options;
+  if (typeof authToken !== "string" || !isToken(authToken)) {
+    throw new TypeError(
+      `listen needs authToken, random text of at least ${LEAST_TOKEN_LENGTH} ASCII characters without spaces: make one with "openssl rand -hex 16"`,
+    );
+  }
+  if (tls !== undefined) checkKnown("the option tls of listen", tls, ["cert", "key"]);
+  if (tls !== undefined && (!tls.cert || !tls.key))
+    throw new TypeError("the option tls of listen needs both cert and key");
+  return {
+    // With the symbol by which the program `synod` brings its own server.
+    ...options,
+    ...parseAddress(address, "address"),
+    url: options.url === undefined ? undefined : originOf(options.url, tls !== undefined),
+    authToken,
+    tls,
+    maxRequestBytes: wholeNumber("maxRequestBytes", maxRequestBytes, 256 << 20),
+    maxAnswerBytes: wholeNumber("maxAnswerBytes", maxAnswerBytes, MOST_ANSWER_BYTES),
+    maxStreams: wholeNumber("maxStreams", maxStreams, 1_000_000),
+  };
+}
+
+export function isToken(text: string): boolean {
+  return text.length >= LEAST_TOKEN_LENGTH && /^[!-~]+$/.test(text);
+}
+
+/** The URL must have no path, because clients disagree on how to append theirs to it. */
+function originOf(text: string, hasTls: boolean): string {
+  const schemes = hasTls ? ["https:"] : ["http:", "https:"];
+  const url = URL.canParse(text) ? new URL(text) : null;
+  const isOrigin = url !== null && schemes.includes(url.protocol) && url.href === `${url.origin}/`;
+  if (isOrigin && !["0.0.0.0", "[::]"].includes(url.hostname)) return url.origin;
+  throw new TypeError(
+    `the option url of listen must say where clients reach this replica, as ${schemes[0]}//host:port, not ${shown(text)}`,
+  );
+}
+
+export function wholeNumber(name: string, value: unknown, most: number): number {
+  if (Number.isInteger(value) && (value as number) >= 1 && (value as number) <= most) return value as number;
+  throw new TypeError(`${name} must be a whole number from 1 to ${most}, not ${shown(value)}`);
+}

@@ -1,0 +1,142 @@
+// Serves the database on a port, for tools and for clients in other languages. Rule: nothing of a request is read
+// until its token has been checked.
+import { createHash, timingSafeEqual } from "node:crypto";
+import { once } from "node:events";
+import { readFileSync } from "node:fs";
+import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import type { AddressInfo } from "node:net";
+import { hostPortText } from "../../base/host-port.js";
+import { messageOf } from "../../base/thrown.js";
+import { clearTimeout, setTimeout } from "../../runtime/timers.js";
+import type { Backend } from "../hrana/backend.js";
+import { HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
+import type { CheckedListenOptions, DatabaseListener } from "./listen-options.js";
+import { sendPieces } from "./send-pieces.js";
+
+/** Connections beyond one for each stream, so that a client is told about that limit. */
+const SPARE_CONNECTIONS = 100;
+/** How long requests that are running may take once the listener is closed. */
+const CLOSE_MS = 1000;
+
+/** An option that programs do not have. The program `synod` adds routes with it, and renews certificates. */
+export const OWN_SERVER = Symbol("own server");
+
+export interface OwnServer {
+  readonly [OWN_SERVER]?: (onRequest: RequestListener) => Server;
+}
+
+export async function listen(
+  backend: Backend,
+  options: CheckedListenOptions & OwnServer,
+): Promise<DatabaseListener> {
+  const { replica } = backend;
+  const { host, port, tls, maxStreams } = options;
+  const service = new HranaService(backend, options, options.url);
+  const create = options[OWN_SERVER] ?? ((onRequest: RequestListener) => serverOf(tls, onRequest));
+  const server = create((request, response) => {
+    const send = ({ status, body, large }: HttpAnswer): void => {
+      // Otherwise the rest of a refused request would be read.
+      const connection = request.complete ? {} : { connection: "close" };
+      response.writeHead(status, { "content-type": "application/json", ...connection });
+      if (large === undefined) response.end(body);
+      else
+        sendPieces(large.pieces, response, backend)
+          .catch((error: unknown) => {
+            request.socket.destroy();
+            replica.report(`an answer of the database has failed: ${messageOf(error)}`, error);
+          })
+          .finally(() => large.rows.free());
+    };
+    const gone = new AbortController();
+    response.on("close", () => {
+      if (!response.writableEnded) gone.abort();
+    });
+    answerTo(request, service, options, gone.signal).then(send, (error: unknown) => {
+      if (request.complete)
+        replica.report(`a request to the database has failed: ${messageOf(error)}`, error);
+      send(refusal(500, "INTERNAL_ERROR", "the request has failed: see the log of the replica"));
+    });
+  });
+  server.maxConnections = maxStreams + SPARE_CONNECTIONS;
+  try {
+    await once(server.listen(port, host), "listening");
+  } catch (cause) {
+    service.close();
+    throw new Error(
+      `the database cannot listen on ${hostPortText(options)} (${messageOf(cause)}): choose another address`,
+      { cause },
+    );
+  }
+  server.on("error", (error) =>
+    replica.report(`the database cannot accept a connection: ${error.message}`, error),
+  );
+  const address = hostPortText({ host, port: (server.address() as AddressInfo).port });
+  let closed: Promise<void> | undefined;
+  const close = async (): Promise<void> => {
+    service.close();
+    const timer = setTimeout(() => server.closeAllConnections(), CLOSE_MS);
+    await new Promise((resolve) => server.close(resolve));
+    clearTimeout(timer);
+  };
+  return { url: `${tls === undefined ? "http" : "https"}://${address}`, close: () => (closed ??= close()) };
+}
+
+function serverOf(tls: CheckedListenOptions["tls"], onRequest: RequestListener): Server {
+  if (tls === undefined) return createServer(onRequest);
+  const pemOf = (source: string | Uint8Array): Buffer =>
+    typeof source !== "string" || source.includes("-----BEGIN") ? Buffer.from(source) : readFileSync(source);
+  try {
+    return createSecureServer({ cert: pemOf(tls.cert), key: pemOf(tls.key) }, onRequest);
+  } catch (cause) {
+    throw new TypeError(
+      `the option tls of listen cannot be used (${messageOf(cause)}): give a certificate and its key, as PEM`,
+      { cause },
+    );
+  }
+}
+
+async function answerTo(
+  request: IncomingMessage,
+  service: HranaService,
+  { authToken, maxRequestBytes }: CheckedListenOptions,
+  gone: AbortSignal,
+): Promise<HttpAnswer> {
+  const { method = "", url = "", headers } = request;
+  if (headers.upgrade?.toLowerCase() === "websocket")
+    return refusal(
+      400,
+      "PROTO_ERROR",
+      "this database has no WebSocket: give its client a URL with http: or https:",
+    );
+  if (!hasToken(request, authToken))
+    return refusal(
+      401,
+      "UNAUTHORIZED",
+      "the token is missing or wrong: give the client the database's token as authToken",
+    );
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
+    bytes += chunk.length;
+    // A client that is still sending would not get the answer.
+    if (bytes <= maxRequestBytes) chunks.push(chunk);
+  }
+  if (bytes > maxRequestBytes)
+    return refusal(
+      413,
+      "SQLITE_TOOBIG",
+      `a request may have ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
+    );
+  return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString(), gone, true);
+}
+
+export function hasToken({ headers }: IncomingMessage, authToken: string): boolean {
+  const [, token = ""] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "") ?? [];
+  return timingSafeEqual(hashOf(token), hashOf(authToken));
+}
+
+/** Of equal length, whatever the text. */
+function hashOf(text: string): Buffer {
+  return createHash("sha256").update(text).digest();
+}

@@ -1,0 +1,40 @@
+// A replica of either form of the database, for the code that both share.
+import type { Replica } from "../../library/for-products/replicas.js";
+
+type Whole = Replica<never, boolean, never, never>;
+
+/** It has nothing that depends on the type of the commands. */
+export interface SomeReplica
+  extends Pick<
+    Whole,
+    | "answerQuestions"
+    | "areStatesDivided"
+    | "askLeader"
+    | "askMember"
+    | "catchUp"
+    | "checkOpen"
+    | "clock"
+    | "explain"
+    | "hasMachine"
+    | "failure"
+    | "isClosing"
+    | "isOpen"
+    | "isReadable"
+    | "isStraggler"
+    | "isTimeReady"
+    | "lackOfSpace"
+    | "lagMs"
+    | "members"
+    | "onHangUp"
+    | "revision"
+    | "leader"
+    | "leadingBallot"
+    | "report"
+    | "roster"
+    | "status"
+    | "waiters"
+    | "wallNow"
+  > {
+  readonly options: Pick<Whole["options"], "id" | "randomHex">;
+  readonly machine: object;
+}

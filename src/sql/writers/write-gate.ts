@@ -1,0 +1,205 @@
+// When a replica may write: it has the write lock, has caught up, and no other has written during its exclusive work.
+import { AsyncLocalStorage } from "node:async_hooks";
+import { assert } from "../../base/assert.js";
+import { waitUntil } from "../../library/for-products/replicas.js";
+import { busy, type SqlError } from "../queries/sql-error.js";
+import type { SomeReplica } from "./some-replica.js";
+import { type HandedOver, type OwnReservation, WriteLock } from "./write-lock.js";
+
+export const NO_MAJORITY =
+  "no majority agrees with the rows of this replica: start those that are down, or call keepState " +
+  "after comparing the files, since this one may be the healthy one";
+
+/** Names a state of the database. Each commit leads to another. */
+type Position = number | string | bigint;
+
+/** What the gate needs of either form of the database. */
+export interface GateAccess {
+  readonly replica: SomeReplica;
+  /** Null unless this replica is known to be a witness. */
+  readonly refusalOfWitness: Error | null;
+  /** This names the state that this replica has applied. */
+  readonly position: Position;
+  /** Resolves when this replica has every transaction that was committed before the call. */
+  catchUp(): Promise<void>;
+  /** Whether `catchUp` has to fence a commit whose outcome is unknown, however fresh the state is. */
+  readonly needsFence?: boolean;
+  /** Whether the thread that runs exclusive work hangs, while the replica goes on in another. */
+  readonly isProgramHung?: boolean;
+  /** Only a database whose transactions run on top of those in flight has a chain. */
+  readonly chain?: GateChain;
+}
+
+interface GateChain extends HandedOver {
+  /** Takes the place of `catchUp` after a grant, and calls that if it has to. */
+  join(catchUp: () => Promise<void>): Promise<void>;
+  /** Resolves when nothing is in flight. */
+  confirm(): Promise<unknown>;
+}
+
+/** Exclusive work is run at most this many times. */
+const MOST_RUNS = 3;
+
+/** Work during which no other replica may write. */
+interface Exclusion {
+  /** The state has this position unless another replica has written. Each commit of this replica moves it on. */
+  expected: Position;
+  /** It turns true once a write of this replica may have taken effect. From then on, the work is not run again. */
+  mayHaveWritten: boolean;
+}
+
+export class WriteGate {
+  readonly #access: GateAccess;
+  readonly #timeoutMs: number;
+  readonly lock: WriteLock;
+  /** This replica last caught up, or joined the chain, after this grant. It never exceeds `lock.grants`. */
+  #caughtUpGrant = 0;
+  /** This counts the calls of `mark`, so it is also the latest mark. */
+  #marks = 0;
+  /** The state here has everything that was committed before this mark. It only grows, and never exceeds `#marks`. */
+  #freshMark = 0;
+  /** There is at most one exclusion at a time. It is set during a turn, and cleared when that run of the work ends. */
+  #exclusion: Exclusion | null = null;
+  /** This recognizes a call from within the exclusive work, which would otherwise wait for its own end. */
+  readonly #within = new AsyncLocalStorage<Exclusion>();
+  /** It settles when all exclusive work requested so far has ended. New work waits for it, unless it is nested. */
+  #lastExclusive: Promise<unknown> = Promise.resolve();
+
+  constructor(access: GateAccess, timeoutMs: number, reservation?: OwnReservation) {
+    this.#access = access;
+    this.#timeoutMs = timeoutMs;
+    this.lock = new WriteLock(access.replica, {
+      chain: access.chain,
+      reservation,
+      isMigrating: () => reservation?.isActive ?? this.isExclusive,
+      isSuspended: () => this.isExclusive && access.isProgramHung === true,
+    });
+  }
+
+  get isExclusive(): boolean {
+    return this.#exclusion !== null;
+  }
+
+  /** Until when a write that arrives now may wait. */
+  deadline(): number {
+    return this.#access.replica.clock.now() + this.#timeoutMs;
+  }
+
+  timedOut(): SqlError {
+    if (this.#access.replica.areStatesDivided) return busy(NO_MAJORITY);
+    const reason = this.#access.replica.explain() || ": other transactions have kept the write lock";
+    return busy(`the database is locked, and nothing was written within ${this.#timeoutMs} ms${reason}`);
+  }
+
+  /** Resolves with true once a trial is likely to count, or with false at the deadline. Call `lock.need` first. */
+  async untilReady(deadline: number): Promise<boolean> {
+    const { replica } = this.#access;
+    const { lock } = this;
+    const isReady = (): boolean =>
+      (lock.isHeld && replica.isTimeReady) || this.#access.refusalOfWitness !== null;
+    if (!isReady()) await waitUntil(replica, isReady, { at: deadline });
+    replica.checkOpen();
+    const refusal = this.#access.refusalOfWitness;
+    if (refusal !== null) throw refusal;
+    if (replica.clock.now() >= deadline) return false;
+    const { grants } = lock;
+    const catchUp = (): Promise<void> => this.refreshing(this.#access.catchUp());
+    if (this.#caughtUpGrant !== grants) await (this.#access.chain?.join(catchUp) ?? catchUp());
+    this.#caughtUpGrant = grants;
+    if (!lock.isHeld) return this.untilReady(deadline);
+    if (this.#exclusion !== null) await lock.reserve();
+    return true;
+  }
+
+  /** Notes the present moment, for `catchUpTo`. */
+  mark(): number {
+    this.#marks += 1;
+    return this.#marks;
+  }
+
+  /**
+   * With a chain, neither a grant nor the turn before catches up, so a writer does that while it waits. If this fails,
+   * `catchUpTo` tries again, and reports the error.
+   */
+  catchUpEarly(): Promise<unknown> | undefined {
+    return this.#access.chain && Promise.allSettled([this.refreshing(this.#access.catchUp())]);
+  }
+
+  /** Resolves when this replica has every transaction that was committed before the `mark`. */
+  async catchUpTo(mark: number): Promise<void> {
+    if (mark > this.#freshMark || this.#access.needsFence) await this.refreshing(this.#access.catchUp());
+  }
+
+  /** For a read or a command that has just begun. Either ends only when all that came before it is applied here. */
+  async refreshing<T>(call: Promise<T>): Promise<T> {
+    const mark = this.#marks;
+    const result = await call;
+    this.#freshMark = Math.max(this.#freshMark, mark);
+    return result;
+  }
+
+  /**
+   * Call this before proposing an entry, and note its outcome in the exclusion, if there is one. Throws if another
+   * replica has written during that.
+   */
+  exclusionFor(entry: { readonly base: Position }): Exclusion | null {
+    const exclusion = this.#exclusion;
+    if (exclusion !== null && entry.base !== exclusion.expected) throw overtaken();
+    return exclusion;
+  }
+
+  /** As `ReplicatedDatabase` says. `turn` is that of `WriterQueue`. */
+  exclusively<T>(work: () => T | PromiseLike<T>, turn: () => Promise<() => void>): Promise<T> {
+    if (this.#within.getStore() === this.#exclusion) return Promise.resolve().then(work);
+    const run = async (): Promise<T> => {
+      for (let runs = 1; ; runs += 1) {
+        const done = this.lock.need();
+        const exclusion: Exclusion = { expected: 0, mayHaveWritten: false };
+        try {
+          await this.#begin(exclusion, turn);
+          // Some migrators return their error.
+          const result = await this.#within.run(exclusion, work);
+          assert(this.#exclusion === exclusion, "an exclusion lasts until its work has ended");
+          if (!this.#wasInVain(exclusion)) return result;
+          if (runs === MOST_RUNS) throw overtaken();
+        } catch (error) {
+          if (runs === MOST_RUNS || !this.#wasInVain(exclusion)) throw error;
+        } finally {
+          // On older versions of Node.js, it slows down every promise.
+          this.#within.disable();
+          this.#exclusion = null;
+          done();
+        }
+      }
+    };
+    const result = this.#lastExclusive.then(run, run);
+    this.#lastExclusive = result;
+    return result;
+  }
+
+  async #begin(exclusion: Exclusion, turn: () => Promise<() => void>): Promise<void> {
+    const endTurn = await turn();
+    try {
+      await this.#access.chain?.confirm();
+      assert(this.#exclusion === null, "an exclusion ends before the next one begins");
+      exclusion.expected = this.#access.position;
+      this.#exclusion = exclusion;
+      await this.lock.reserve();
+    } finally {
+      endTurn();
+    }
+  }
+
+  /** Whether another replica has written during the work, which has itself had no effect. */
+  #wasInVain(exclusion: Exclusion): boolean {
+    const access = this.#access;
+    if (this.#exclusion !== exclusion || exclusion.mayHaveWritten || !access.replica.isReadable) return false;
+    return access.position !== exclusion.expected;
+  }
+}
+
+function overtaken(): SqlError {
+  return busy(
+    "another replica has written during exclusively(), because this one has lost the write lock: run it again",
+  );
+}
