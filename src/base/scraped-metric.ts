@@ -49,6 +49,17 @@ export function scrapedHistogram(
   };
 }
 
+/** The same metric, for values that have to be fetched before each scrape. */
+export function afterRefresh(metric: ScrapedMetric, refresh: () => Promise<unknown>): ScrapedMetric {
+  return {
+    ...metric,
+    async get() {
+      await refresh();
+      return metric.get.call(this);
+    },
+  };
+}
+
 /** Each bucket includes all lower ones. */
 function bucketsOf(name: string, { labels, value }: Series<Distribution>): object[] {
   const { bounds, counts, sum } = value;

@@ -76,7 +76,9 @@ export const LAYOUT: Layout = {
     "src/sqlite/shared": words("state migrations files native text"),
     "src/sql": words("api hrana writers migrations queries files text"),
     "src/client": words("coordination store calls connection api"),
-    "src/library": words("for-products rewind.ts create-replica.ts api node replica wal wire faults machine"),
+    "src/library": words(
+      "for-products threads rewind.ts create-replica.ts api node replica wal wire faults machine",
+    ),
     "src/library/node": words("rewind backup s3 directory network node-clock.ts random-hex.ts"),
     "src/library/replica": words(
       "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health time state calls status.ts ports.ts replica-config.ts sizes.ts",

@@ -2,6 +2,7 @@
 // replica, told apart by labels, so that several replicas can share a registry.
 import type { Distribution } from "../../base/histogram.js";
 import {
+  afterRefresh,
   type ScrapedMetric,
   type Series,
   scrapedHistogram,
@@ -19,6 +20,8 @@ export interface MetricsRegistry {
 export interface MeasuredReplica {
   /** False once it is closed. */
   isOpen(): boolean;
+  /** For a replica in another thread: fetches what the other methods return. Never rejects. */
+  refresh?(): Promise<unknown>;
   status(): ReplicaStatus;
   measurements(): ReplicaMeasurements;
   readonly archiveAgeMs?: (() => number | undefined) | undefined;
@@ -128,7 +131,9 @@ class Fleet {
       scrapedHistogram("synod_peer_round_trip_seconds", "Round-trip times to peers.", () =>
         this.#ofPeers((peer): Distribution => peer.roundTrips),
       ),
-    ];
+    ].map((metric) =>
+      afterRefresh(metric, () => Promise.all(this.#open.map((replica) => replica.refresh?.()))),
+    );
   }
 
   add(replica: MeasuredReplica): void {

@@ -28,8 +28,17 @@ export interface Leadership {
 /** If it returns a promise, it has ended when the promise settles. */
 export type LeaderWork = (leadership: Leadership) => unknown;
 
+type AnyReplica = Replica<unknown, unknown, unknown, unknown>;
+
+/** A replica, or what stands for it in the program's thread. Only one with `control` needs `proposeEncoded`. */
+export interface LeadingReplica
+  extends Pick<AnyReplica, "clock" | "isOpen" | "leadingBallot" | "waiters">,
+    Partial<Pick<AnyReplica, "control" | "proposeEncoded">> {
+  report(text: string, error?: unknown): void;
+}
+
 /** As `EmbeddedReplica` says. */
-export function lead<C, R, Q, A>(replica: Replica<C, R, Q, A>, work: LeaderWork): () => void {
+export function lead(replica: LeadingReplica, work: LeaderWork): () => void {
   if (typeof work !== "function") {
     throw new TypeError("lead takes a function: lead(async ({ ballot, signal }) => { ... })");
   }
@@ -38,11 +47,7 @@ export function lead<C, R, Q, A>(replica: Replica<C, R, Q, A>, work: LeaderWork)
   return () => stop.abort();
 }
 
-async function leadAgain<C, R, Q, A>(
-  replica: Replica<C, R, Q, A>,
-  work: LeaderWork,
-  stopped: PlatformSignal,
-): Promise<void> {
+async function leadAgain(replica: LeadingReplica, work: LeaderWork, stopped: PlatformSignal): Promise<void> {
   let last = 0;
   for (;;) {
     const isNew = () => replica.leadingBallot !== 0 && replica.leadingBallot !== last;
@@ -55,8 +60,8 @@ async function leadAgain<C, R, Q, A>(
 }
 
 /** Resolves when the work has ended, so that it never runs twice at a time in one process. */
-async function leadOnce<C, R, Q, A>(
-  replica: Replica<C, R, Q, A>,
+async function leadOnce(
+  replica: LeadingReplica,
   ballot: number,
   work: LeaderWork,
   stopped: PlatformSignal,
@@ -95,13 +100,9 @@ async function leadOnce<C, R, Q, A>(
 }
 
 /** From then on, commands that belong to an earlier leader have no effect. */
-async function begin<C, R, Q, A>(
-  replica: Replica<C, R, Q, A>,
-  ballot: number,
-  signal: PlatformSignal,
-): Promise<void> {
+async function begin(replica: LeadingReplica, ballot: number, signal: PlatformSignal): Promise<void> {
   const { control } = replica;
-  if (control !== undefined) await replica.proposeEncoded(control.begin(ballot), { signal });
+  if (control !== undefined) await replica.proposeEncoded!(control.begin(ballot), { signal });
 }
 
 /** Whether work that was told to stop throws this because of that. */

@@ -31,7 +31,7 @@ export function announceLeftoversTo(port: MessagePort): void {
   toMainThread = port;
 }
 
-/** When the process exits, deletes the temporary files that the worker at the other end of `port` is using. */
+/** Deletes the temporary files of the worker at the other end of `port` when it dies, or the process exits. */
 export function deleteLeftoversOf(port: MessagePort): void {
   const paths = new Set<string>();
   const note = ({ path, isInUse }: Announcement): void => {
@@ -47,5 +47,8 @@ export function deleteLeftoversOf(port: MessagePort): void {
   };
   process.on("exit", onExit);
   port.on("message", note);
-  port.on("close", () => process.off("exit", onExit));
+  port.on("close", () => {
+    process.off("exit", onExit);
+    for (const path of paths) rmSync(path, WHOLLY);
+  });
 }

@@ -1,14 +1,16 @@
 // Writes a backup row by row into a new database, so it has nothing that was deleted. Each has a temporary folder in
 // the data directory until it is read.
+
 import { rm } from "node:fs/promises";
 import { join } from "node:path";
 import type { PlatformSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { messageOf } from "../../../base/thrown.js";
-import { Closed, Unavailable } from "../../../library/for-products/errors.js";
+import { Closed } from "../../../library/for-products/errors.js";
 import { chunksOf } from "../../../library/for-products/files.js";
 import { Waiters } from "../../../library/for-products/replicas.js";
 import { encodeMeta, NodeDisk, SnapshotFiles, snapshotName } from "../../../library/for-products/storage.js";
+import { SNAPSHOT_KEPT_MS, snapshotExpired } from "../../../library/for-products/threads.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
 import type { SqliteDriver } from "../../../sqlite/shared/native/driver.js";
 import type { NodeSnapshot } from "../../node/node-snapshot.js";
@@ -16,13 +18,7 @@ import { TEMPORARY } from "../host/copy-backups.js";
 import type { Folders } from "../host/copy-folders.js";
 import { Regrouping } from "./regrouping.js";
 
-/** A reader that has opened the file by then can read it to its end. */
-export const SNAPSHOT_KEPT_MS = 60_000;
 const NO_META = encodeMeta({ sessions: new Sessions(), noted: null });
-
-export function snapshotExpired(): Unavailable {
-  return new Unavailable("the snapshot has expired: take another, and start reading it within a minute");
-}
 
 export interface BackupFilesOptions {
   readonly clock: Clock;

@@ -5,7 +5,7 @@ import { OutcomeUnknown } from "../../../library/for-products/errors.js";
 import type { ReadOptions } from "../../../library/for-products/replicas.js";
 import { decodeValue, type EncodedValue, encodeValue } from "../../machine/formats/value.js";
 import type { Cluster } from "../../node/backend.js";
-import type { ThreadPort } from "./thread-port.js";
+import type { ShardPort } from "./shard-port.js";
 
 type Method = Exclude<keyof Cluster, "shards">;
 
@@ -24,7 +24,7 @@ export function routerForHost(cluster: Cluster): RouterForHost {
 }
 
 export function clusterBehind(
-  router: Pick<ThreadPort<unknown, RouterForHost>, "ask">,
+  router: Pick<ShardPort<unknown, RouterForHost>, "ask">,
   shards: number,
 ): Cluster {
   const use = async (method: Method, ...values: unknown[]): Promise<unknown> =>

@@ -1,11 +1,11 @@
 // The program of a host's thread.
 import { workerData } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
+import { encodeError, withError } from "../../../library/for-products/threads.js";
 import { startHost, timingOf } from "../assembly.js";
 import type { HubPort, ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import { clusterBehind, type RouterForHost } from "./cluster-port.js";
-import { encodeError, withError } from "./sent-error.js";
 import {
   assemblyOf,
   type HostData,
@@ -14,7 +14,7 @@ import {
   type NoFunctions,
   portToParent,
 } from "./setup.js";
-import { ThreadPort } from "./thread-port.js";
+import { ShardPort } from "./shard-port.js";
 import { Watchdog } from "./watchdog.js";
 
 const { synodSetup, port, index, notes } = workerData as HostData;
@@ -46,8 +46,8 @@ const forHub: HostForHub = {
   // This ends only the thread, whatever the program's module keeps open. Unlike `terminate`, it loses no output.
   exit: () => process.exit(),
 };
-const router = new ThreadPort<NoFunctions, RouterForHost>(port, {}, receive);
-const hub = new ThreadPort<HostForHub, HubForHost>(portToParent(), forHub, receiveFromHub);
+const router = new ShardPort<NoFunctions, RouterForHost>(port, {}, receive);
+const hub = new ShardPort<HostForHub, HubForHost>(portToParent(), forHub, receiveFromHub);
 const hubPort: HubPort = {
   send(to, message) {
     const isForRouter = to === self && message.kind === "reply" && !askedByHub.delete(message.number);

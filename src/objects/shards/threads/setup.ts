@@ -1,26 +1,22 @@
 // What the threads of a node start with, and what they offer each other. The program's thread starts that of the hub,
 // which starts and watches those of the hosts, so that none of them ever waits for the program's event loop.
+
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import { type MessagePort, parentPort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
-import {
-  type Logger,
-  NODE_PLATFORM,
-  type OwnOptions,
-  type Readings,
-  type ReplicaEvents,
-  type StoreCredentials,
-} from "../../../library/for-products/replicas.js";
-import type { NodeSnapshot, SnapshotOptions } from "../../node/node-snapshot.js";
-import type { Control } from "../../node/object-node.js";
+import { NODE_PLATFORM, type OwnOptions } from "../../../library/for-products/replicas.js";
+import type {
+  ControlCalls,
+  ProgramCalls,
+  SentError,
+  StoreOption,
+} from "../../../library/for-products/threads.js";
 import type { Assembly } from "../assembly.js";
 import { refusingOtherForm } from "../data-form.js";
 import { NODE_FOLDERS } from "../host/copy-folders.js";
 import type { HostPort, HubPort, RouterPort } from "../mesh/messages.js";
-import type { StoreOption } from "./lent-credentials.js";
 import { loadProgram } from "./program-module.js";
-import type { SentError } from "./sent-error.js";
 
 export interface Setup extends Pick<Assembly, "settings" | "replica"> {
   /** Of the module with the objects. */
@@ -52,37 +48,19 @@ export interface HostData {
 /** A host offers the router none. */
 export type NoFunctions = Record<never, never>;
 
-export interface ProgramForHub extends Pick<Required<RouterPort>, "onView" | "onCarrying"> {
-  readings(readings: Readings): void;
-  event(name: keyof ReplicaEvents, event: ReplicaEvents[keyof ReplicaEvents]): void;
-  log(level: keyof Logger, fields: object, text: string): void;
-  crashed(error: SentError): void;
-  credentials(option: StoreOption): Promise<StoreCredentials>;
+export interface ProgramForHub extends ProgramCalls, Pick<Required<RouterPort>, "onView" | "onCarrying"> {
   /** The last host has been stopped. */
   stalled(alarm: string): void;
 }
 
-/** The caller chooses each `id`, to refer to the call later. */
-export interface HubForProgram {
-  call(method: keyof Control, values: unknown[]): Promise<unknown>;
-  ready(id: number): Promise<void>;
-  abort(id: number): void;
+export interface HubForProgram extends ControlCalls {
   /** Whether a debugger can attach to the process. Only the main thread is told that by Node.js. */
   inspectorChanged(isOpen: boolean): void;
-  snapshot(
-    id: number,
-    options: SnapshotOptions | undefined,
-  ): Promise<Omit<NodeSnapshot, "pieces" | "lentPieces">>;
-  piece(id: number, step: "next" | "return"): Promise<Uint8Array | undefined>;
   exit(): void;
 }
 
 export type HubForHost = Pick<HubPort, "publish" | "warn"> & { fail(error: SentError): void };
 export type HostForHub = Omit<HostPort, "receive"> & { close(): Promise<void>; exit(): void };
-
-export function readingsOf(control: Control): Readings {
-  return { status: control.status(), members: control.members(), measurements: control.measurements() };
-}
 
 export function assemblyOf({ path, cacheSize, search, settings, replica }: Setup): Assembly {
   const own = { ...search, platform: refusingOtherForm(NODE_PLATFORM, NODE_FOLDERS, replica.dataDir, true) };

@@ -2,14 +2,14 @@
 // hang it again.
 import { messageOf } from "../../../base/thrown.js";
 import { timesOf } from "../../../library/for-products/replicas.js";
+import { decodeError, withError } from "../../../library/for-products/threads.js";
 import { clearInterval, setInterval } from "../../../runtime/timers.js";
 import { describeId } from "../../machine/ids.js";
 import type { ObjectTypes } from "../../machine/json-object.js";
 import type { HostPort, HubPort } from "../mesh/messages.js";
 import { type CopyReport, idleReport, type StuckQuery } from "../mesh/reports.js";
-import { decodeError, withError } from "./sent-error.js";
 import { type HostData, type HostForHub, type HubForHost, startThread } from "./setup.js";
-import { ThreadPort } from "./thread-port.js";
+import { ShardPort } from "./shard-port.js";
 import { Watchdog } from "./watchdog.js";
 
 const HANG_MS = 5000;
@@ -44,9 +44,7 @@ export function watchedHost(
     warn: (fault) => hub.warn(withError(fault, decodeError)),
     fail: (error) => hub.fail(decodeError(error)),
   };
-  const port = new ThreadPort<HubForHost, HostForHub>(worker, forHost, (to, message) =>
-    hub.send(to, message),
-  );
+  const port = new ShardPort<HubForHost, HostForHub>(worker, forHost, (to, message) => hub.send(to, message));
   let isExiting = false;
   const giveUp = (text: string, error?: Error): void => {
     isExiting = true;

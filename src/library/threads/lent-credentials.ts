@@ -1,8 +1,14 @@
-// A function cannot go to a thread. So the options `credentials` stay with the program, and the hub asks it for keys.
-import type { CredentialsProvider, ReplicaOptions } from "../../../library/for-products/replicas.js";
+// A function cannot go to a thread. So the options `credentials` stay with the program, and are asked for keys.
+import type { CredentialsProvider } from "../node/s3/credentials-option.js";
 
 export type StoreOption = "backups" | "restore";
-type Options = Pick<ReplicaOptions<never>, StoreOption>;
+type WithProvider = { readonly credentials?: CredentialsProvider | undefined } | null | undefined;
+
+/** As the program gives them, or as they are after their check. */
+interface Options {
+  readonly backups?: WithProvider;
+  readonly restore?: WithProvider | string;
+}
 
 export function providersIn({ backups, restore }: Options): Map<StoreOption, CredentialsProvider> {
   const providers = new Map<StoreOption, CredentialsProvider>();

@@ -1,12 +1,6 @@
-// Calls the functions of another thread, and sends it the messages of the shards.
-// Rule: calls, answers and messages arrive in order, in one delivery for each turn.
-import type { MessagePort, Worker } from "node:worker_threads";
-import { assert } from "../../../base/assert.js";
-import { setImmediate } from "../../../runtime/timers.js";
-import { decodeMessage, encodeMessage, type MessageFields } from "../mesh/message-format.js";
-import type { ShardMessage } from "../mesh/messages.js";
-import type { NodeId } from "../mesh/reports.js";
-import { decodeError, encodeError, type SentError } from "./sent-error.js";
+// Calls the functions of another thread. Rule: calls, answers and messages arrive in order, several in one delivery.
+import { assert } from "../../base/assert.js";
+import { decodeError, type ErrorClasses, encodeError, type SentError } from "./sent-error.js";
 
 type ArgumentsOf<Method> = Method extends (...values: infer Values) => unknown ? Values : never;
 type ResultOf<Method> = Method extends (...values: never) => infer Result ? Awaited<Result> : never;
@@ -17,14 +11,32 @@ type ControlItem =
   | { readonly kind: "resolve"; readonly number: number; readonly value: unknown }
   | { readonly kind: "reject"; readonly number: number; readonly error: SentError };
 
-/** Every call of an object takes this way, and arrays are cloned faster than objects. */
-type MessageItem = [node: NodeId, fields: MessageFields];
-
-type Item = ControlItem | MessageItem;
+/** An array is a message, which only the port's owner understands. */
+type Item = ControlItem | unknown[];
 
 /** Others use the port of a worker too, such as `node --watch` and the modules that the program loads. */
-interface Delivery {
+export interface Delivery {
   readonly synodItems: readonly Item[];
+}
+
+/** A `MessagePort`, a `Worker`, or an end of a `queueChannel`. */
+export interface ChannelEnd {
+  postMessage(delivery: Delivery, moved: ArrayBuffer[]): void;
+  on(event: "message", listener: (delivery: Partial<Delivery> | null | undefined) => void): unknown;
+}
+
+/** A result whose buffers move to the other thread without a copy. */
+export interface WithBuffers {
+  readonly movedBuffers?: readonly ArrayBuffer[];
+}
+
+export interface PortOptions {
+  /** Runs `deliver` later. All that is sent until then shares the delivery. */
+  defer(deliver: () => void): void;
+  /** What this sends joins the delivery, and so takes effect before any of its promises settles. */
+  beforeDelivery?(hasAnswer: boolean): void;
+  onMessage?(message: unknown[]): void;
+  readonly errorClasses?: ErrorClasses;
 }
 
 interface Waiting {
@@ -32,26 +44,24 @@ interface Waiting {
   reject(error: Error): void;
 }
 
-/** `Own` has the functions that this thread offers, and `Other` those of the other one. */
+/** `Own` has the functions that this thread offers, and `Other` those of the other one. Both take only plain data. */
 export class ThreadPort<Own, Other> {
-  readonly #port: MessagePort | Worker;
+  readonly #end: ChannelEnd;
   readonly #own: Own;
-  readonly #onMessage: (node: NodeId, message: ShardMessage) => void;
+  readonly #options: PortOptions;
   readonly #waiting = new Map<number, Waiting>();
   readonly #outbox: Item[] = [];
+  readonly #movedBuffers: ArrayBuffer[] = [];
+  #hasAnswer = false;
   #lastNumber = 0;
   /** This says why the other thread is gone, and is null until it is. */
   #ending: Error | null = null;
 
-  constructor(
-    port: MessagePort | Worker,
-    own: Own,
-    onMessage: (node: NodeId, message: ShardMessage) => void,
-  ) {
-    this.#port = port;
+  constructor(end: ChannelEnd, own: Own, options: PortOptions) {
+    this.#end = end;
     this.#own = own;
-    this.#onMessage = onMessage;
-    port.on("message", (delivery: Partial<Delivery> | null | undefined) => {
+    this.#options = options;
+    end.on("message", (delivery) => {
       for (const item of delivery?.synodItems ?? []) if (this.isOpen) this.#receive(item);
     });
   }
@@ -60,14 +70,9 @@ export class ThreadPort<Own, Other> {
     return this.#ending === null;
   }
 
-  /** `node` is the receiver on the way to the hub, and otherwise the sender. */
-  send(node: NodeId, message: ShardMessage): void {
-    this.#post([node, trimmed(encodeMessage(message))]);
-  }
-
   /** Calls a function without waiting for it. */
   tell<Name extends keyof Other & string>(name: Name, ...values: ArgumentsOf<Other[Name]>): void {
-    this.#post({ kind: "call", name, values: trimmed(values) });
+    this.post({ kind: "call", name, values: trimmed(values) });
   }
 
   ask<Name extends keyof Other & string>(
@@ -77,8 +82,7 @@ export class ThreadPort<Own, Other> {
     return new Promise((resolve, reject) => {
       if (!this.isOpen) throw this.#ending;
       this.#lastNumber += 1;
-      // An argument that cannot be cloned must fail this call, and not the whole delivery.
-      this.#post({ kind: "call", name, values: structuredClone(values), number: this.#lastNumber });
+      this.post({ kind: "call", name, values: trimmed(values), number: this.#lastNumber });
       this.#waiting.set(this.#lastNumber, { resolve, reject });
     });
   }
@@ -90,47 +94,49 @@ export class ThreadPort<Own, Other> {
     this.#waiting.clear();
   }
 
-  #post(item: Item): void {
+  protected post(item: Item): void {
     if (!this.isOpen) return;
-    if (this.#outbox.length === 0)
-      setImmediate(() => this.#port.postMessage({ synodItems: this.#outbox.splice(0) } satisfies Delivery));
-    this.#outbox.push(item);
+    if (this.#outbox.push(item) === 1) this.#options.defer(() => this.#deliver());
+  }
+
+  #deliver(): void {
+    this.#options.beforeDelivery?.(this.#hasAnswer);
+    this.#hasAnswer = false;
+    this.#end.postMessage({ synodItems: this.#outbox.splice(0) }, this.#movedBuffers.splice(0));
   }
 
   #receive(item: Item): void {
-    if (Array.isArray(item)) {
-      const [node, fields] = item;
-      const message = decodeMessage(fields);
-      assert(
-        message !== null && message.kind !== "report",
-        "threads send each other only messages about a shard",
-      );
-      this.#onMessage(node, message);
-    } else if (item.kind === "call") this.#run(item);
+    if (Array.isArray(item)) this.#options.onMessage?.(item);
+    else if (item.kind === "call") this.#run(item);
     else {
       const waiting = this.#waiting.get(item.number);
       assert(waiting !== undefined, "a call is answered once");
       this.#waiting.delete(item.number);
       if (item.kind === "resolve") waiting.resolve(item.value);
-      else waiting.reject(decodeError(item.error));
+      else waiting.reject(decodeError(item.error, this.#options.errorClasses));
     }
   }
 
   #run({ name, values, number }: Extract<ControlItem, { kind: "call" }>): void {
     const run = (): unknown => Reflect.apply(Reflect.get(this.#own as object, name), this.#own, values);
-    if (number === undefined) {
-      run();
-      return;
+    if (number === undefined) run();
+    else void this.#answer(number, run);
+  }
+
+  async #answer(number: number, run: () => unknown): Promise<void> {
+    try {
+      const value = await run();
+      for (const buffer of (value as WithBuffers | null)?.movedBuffers ?? []) this.#movedBuffers.push(buffer);
+      this.post({ kind: "resolve", number, value: trimmed(value) });
+    } catch (error) {
+      this.post({ kind: "reject", number, error: encodeError(error) });
     }
-    new Promise((resolve) => resolve(run())).then(
-      (value) => this.#post({ kind: "resolve", number, value: trimmed(value) }),
-      (error) => this.#post({ kind: "reject", number, error: encodeError(error) }),
-    );
+    this.#hasAnswer = true;
   }
 }
 
 /** Copies the bytes of views in arrays, because the clone of a view has the whole buffer behind it. */
-function trimmed<Value>(value: Value): Value {
+export function trimmed<Value>(value: Value): Value {
   if (Array.isArray(value)) return value.map(trimmed) as Value;
   const isView = value instanceof Uint8Array && value.length < value.buffer.byteLength;
   return isView ? (new Uint8Array(value) as Value) : value;
