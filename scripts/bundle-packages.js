@@ -100,13 +100,11 @@ if (wanted.size > 0) {
     );
   }
   const ofProgram = [...wanted.keys()].filter((specifier) => !ofLibrary.has(specifier));
-  const inputs = await Promise.all([
-    bundleAll([...ofLibrary], ""),
-    bundleAll(ofProgram, REQUIRE),
-    embedEngine(source),
-  ]);
+  const inputs = await Promise.all([bundleAll([...ofLibrary], ""), bundleAll(ofProgram, REQUIRE)]);
   rmSync(entries, { recursive: true });
   writeFileSync(join(target, "package.json"), JSON.stringify(MANIFEST));
+  // The replica's thread imports some of these bundles.
+  inputs.push(await embedEngine(source));
   const opening = "The files beside this one contain other packages, under these licences.";
   writeFileSync(join(target, "LICENSES.txt"), licencesOf(inputs.flat(), opening));
 }

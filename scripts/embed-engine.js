@@ -1,5 +1,5 @@
-// Writes the two modules of `synod/database` that have no source: SQLite's binary, and the program of its workers. Both
-// are texts in JavaScript, so they get into the CommonJS copy and into users' bundles like any other module.
+// Writes the modules of `synod/database` that have no source: SQLite's binary, and the programs of its threads. All are
+// texts in JavaScript, so they get into the CommonJS copy and into users' bundles like any other module.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { build } from "esbuild";
@@ -13,16 +13,23 @@ export async function embedEngine(source) {
   const embed = (path, name, text) =>
     writeFileSync(join(folder, path), `export const ${name} = ${JSON.stringify(text)};\n`);
   embed("engine/binary.js", "SQLITE_BASE64", readFileSync(BINARY, "base64"));
+  embed("replica/workers/worker-source.js", "WORKER_SOURCE", await scriptOf(source, "worker"));
+  embed("program/replica-source.js", "REPLICA_SOURCE", await scriptOf(source, "replica"));
+  return [BINARY];
+}
+
+/** It is not minified, and has a name, so that stack traces can be read. */
+async function scriptOf(source, thread) {
   const { outputFiles } = await build({
     absWorkingDir: resolve(source),
-    entryPoints: ["database/worker/main.js"],
+    entryPoints: [`database/${thread}/main.js`],
     bundle: true,
     format: "iife",
     platform: "node",
     target: "node20.19",
     logLevel: "warning",
+    footer: { js: `//# sourceURL=synod-${thread}-thread.js` },
     write: false,
   });
-  embed("replica/workers/worker-source.js", "WORKER_SOURCE", outputFiles[0].text);
-  return [BINARY];
+  return outputFiles[0].text;
 }

@@ -7,7 +7,7 @@ import { until } from "../../test/support/until.js";
 import { numbers, onCluster, TIMEOUTS } from "./cluster-for-tests.js";
 import { MemoryBudget } from "./engine/memory-budget.js";
 import { openDatabase } from "./index.js";
-import { processBudget } from "./replica/workers/node-threads.js";
+import { processBudget } from "./program/node-program.js";
 import { plainQuery } from "./tasks/runner.js";
 
 const TOTAL = 8 << 20;
@@ -15,7 +15,7 @@ const LARGE = "SELECT randomblob(500000)";
 const TAKEN = { code: "SQLITE_BUSY", message: /taken the memory/ };
 
 test("packed rows have the values of plain ones", () =>
-  onCluster(async ({ client, sessions }) => {
+  onCluster(async ({ client, program }) => {
     const long = '\ufeff\u00e4"\n\u20ac\u{1f600}x'.repeat(3000);
     const sql = `SELECT i, -9223372036854775807, 0.5, NULL, '', x'', '\u00e4', '${long}', CAST('${long}!' AS BLOB) FROM ${numbers(5)}`;
     const blob = new TextEncoder().encode(`${long}!`);
@@ -31,7 +31,7 @@ test("packed rows have the values of plain ones", () =>
       blob,
     ]);
     assert.deepEqual(await client.rows(sql), expected);
-    const result = await sessions.connect({}).execute({ ...plainQuery(sql), wantsRows: true });
+    const result = await program.connect({}).execute({ ...plainQuery(sql), wantsRows: true });
     assert.deepEqual("rows" in result && result.rows, expected);
   }));
 
@@ -160,8 +160,8 @@ test("a pipeline waits for memory only once, and a read whose turn comes late st
 });
 
 test("long values count for about the memory that they take", () =>
-  onCluster(async ({ sessions }) => {
-    const connection = sessions.connect({});
+  onCluster(async ({ program }) => {
+    const connection = program.connect({});
     for (const [length, rows, factor] of [
       [10_000, 1, 3.1],
       [30_000, 1, 1.3],

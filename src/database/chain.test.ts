@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
-import { watch } from "./replica/sessions/live-query.js";
+import { watch } from "./program/live-query.js";
 
 const SCHEMA = "CREATE TABLE t (id INTEGER PRIMARY KEY)";
 
@@ -53,10 +53,10 @@ for (const ending of ["ROLLBACK", "COMMIT", "INSERT INTO t VALUES (1)"])
 
 for (const begin of ["BEGIN", "BEGIN TRANSACTION READONLY"])
   test(`a live query with ${begin} waits until its replica has a majority again`, () =>
-    onCluster(async ({ id, client, sessions }, _leader, cluster) => {
+    onCluster(async ({ id, client, program }, _leader, cluster) => {
       const query = async () => (await (await client.begin(begin)).execute("SELECT 7")).rows;
       cluster.isolate(id);
-      const first = watch(sessions.context, query, null, undefined).next();
+      const first = watch(program.replica, query, null, undefined).next();
       await Promise.race([first, cluster.sleep(20_000)]);
       cluster.heal();
       assert.deepEqual((await first).value, [[7n]]);

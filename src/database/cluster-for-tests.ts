@@ -1,9 +1,12 @@
 // The sessions of `openDatabase` on replicas in virtual time.
+
 import { PageCluster, type PageLife } from "../../test/support/page-cluster.js";
 import { Random } from "../base/random.js";
 import { TestClient } from "../sql/hrana/client-for-tests.js";
-import { HranaService } from "../sql/hrana/service.js";
+import type { HranaService } from "../sql/hrana/service.js";
 import { PAGE_SIZES } from "./blocks/sizes.js";
+import { post, programOf } from "./border-for-tests.js";
+import type { ProgramSide } from "./program/program-side.js";
 import type { SessionTimeouts } from "./replica/sessions/context.js";
 import { Sessions } from "./replica/sessions/sessions.js";
 import { SimulatedThreads } from "./replica/workers/threads-for-tests.js";
@@ -19,16 +22,18 @@ export function numbers(count: number): string {
 export interface SqlReplica {
   readonly id: number;
   readonly client: TestClient;
+  readonly program: ProgramSide;
   readonly sessions: Sessions;
   readonly threads: SimulatedThreads;
   exclusively<T>(work: (client: TestClient) => Promise<T>): Promise<T>;
 }
 
 function clientOf(service: Pick<HranaService, "answer">): TestClient {
-  return new TestClient((path, body, gone) => service.answer("POST", path, body, gone));
+  return new TestClient((path, body, gone) => post(service, path, body, gone));
 }
 
-function assemble({ id, replica, pages }: PageLife, timeouts: Partial<SessionTimeouts>): SqlReplica {
+function assemble(life: PageLife, timeouts: Partial<SessionTimeouts>): SqlReplica {
+  const { id, replica, pages } = life;
   const threads = new SimulatedThreads({
     clock: replica.clock,
     random: new Random(id),
@@ -36,15 +41,18 @@ function assemble({ id, replica, pages }: PageLife, timeouts: Partial<SessionTim
     sizes: PAGE_SIZES,
   });
   const sessions = new Sessions(replica, pages, threads, { ...TIMEOUTS, ...timeouts });
-  const client = clientOf(
-    new HranaService(sessions.backend("program"), { maxAnswerBytes: 1 << 20, maxStreams: 20_000 }),
-  );
-  return {
-    id,
-    client,
+  const program = programOf(life, {
     sessions,
     threads,
-    exclusively: (work) => sessions.exclusively((shared) => work(clientOf(shared))),
+    limits: { maxAnswerBytes: 1 << 20, maxStreams: 20_000 },
+  });
+  return {
+    id,
+    client: clientOf(program.service),
+    program,
+    sessions,
+    threads,
+    exclusively: (work) => program.exclusive.run((shared) => work(clientOf(shared))),
   };
 }
 

@@ -3,12 +3,8 @@
 export type { DatabaseListener, ListenOptions } from "../sql/api/listen-options.js";
 export type { DatabaseFetch } from "../sql/hrana/fetch-type.js";
 export { extractDatabase } from "./extract-database.js";
-export {
-  type DatabaseOptions,
-  type ExclusiveConnection,
-  openDatabase,
-  type ReplicatedDatabase,
-} from "./open-database.js";
+export { openDatabase } from "./open-database.js";
+export type { DatabaseOptions, ExclusiveConnection, ReplicatedDatabase } from "./program/api.js";
 export type {
   Sqlite3Callback,
   Sqlite3Database,

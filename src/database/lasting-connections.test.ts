@@ -13,8 +13,8 @@ const COPY = ["CREATE TABLE spare (a)", "INSERT INTO spare SELECT a FROM `t`;"];
 const COPY_BACK = ["DROP TABLE t", TABLE, "INSERT INTO t SELECT a FROM spare", "DROP TABLE spare"];
 const BUSY = { code: "SQLITE_BUSY", errno: 5 };
 
-function connect({ sessions }: SqlReplica, filename = "synod") {
-  const db = new (sqlite3Of(sessions).Database)(filename, () => {});
+function connect({ program }: SqlReplica, filename = "synod") {
+  const db = new (sqlite3Of(program).Database)(filename, () => {});
   /** Resolves with the rows of the last. */
   const run = async (...statements: string[]): Promise<unknown> => {
     let rows: unknown;

@@ -11,7 +11,6 @@ import { BLOCK_BYTES } from "./blocks/blocks.js";
 import { Overlay } from "./blocks/changes/overlay.js";
 import { ENDLESS, numbers, onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
 import { findDamage, startIntegrityChecks } from "./replica/sessions/integrity-checks.js";
-import { prismaMigrator } from "./replica/sessions/prisma-migrator.js";
 import { MOST_TEMPORARY_STREAMS } from "./replica/sessions/session.js";
 import { MOST_WAITING_WRITERS } from "./replica/sessions/writers.js";
 
@@ -466,8 +465,8 @@ test("a transaction of exclusive work outlasts a long silence", () =>
   ));
 
 test("the program's statements keep their time limit beside Prisma's migrations", () =>
-  onCluster(({ client, sessions }) =>
-    prismaMigrator(sessions).exclusively(() =>
+  onCluster(({ client, program }) =>
+    program.exclusive.prismaMigrator.exclusively(() =>
       assert.rejects(client.execute(`SELECT max(i) FROM ${numbers(200_000)}`), INTERRUPTED),
     ),
   ));
@@ -494,7 +493,7 @@ test("exclusive work cannot write once another replica has", () =>
   ));
 
 test("a migration of Prisma is one transaction, with foreign keys and quotes as Prisma has them", () =>
-  onCluster(async ({ client, sessions }) => {
+  onCluster(async ({ client, sessions, program }) => {
     const logged: string[] = [];
     sessions.context.observations.slowLog = { thresholdMs: 0, write: ({ sql }) => logged.push(sql) };
     const folder = scratchFolder();
@@ -509,7 +508,7 @@ test("a migration of Prisma is one transaction, with foreign keys and quotes as 
     }
     writeFileSync(join(folder, "migration_lock.toml"), 'provider = "sqlite"');
     await assert.rejects(
-      applyPrismaMigrations(prismaMigrator(sessions), folder),
+      applyPrismaMigrations(program.exclusive.prismaMigrator, folder),
       /2_step has failed: FOREIGN KEY/,
     );
     assert.match(logged.join(), /SELECT id, \? FROM child/);

@@ -1,5 +1,6 @@
 // In and out: `openDatabase` starts from native SQLite's files and from the backups of every SQL form, and gives plain
 // files back.
+
 import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
@@ -21,6 +22,7 @@ import {
   prismaFolder,
   raiseVersion,
 } from "../sqlite/machines-for-tests.js";
+import { sqliteModule } from "./engine/sqlite-module.js";
 import { extractDatabase, openDatabase, type ReplicatedDatabase } from "./index.js";
 import type { PageMachine } from "./replica/pages/machine.js";
 import { nodePageMachine } from "./replica/pages/node-machine.js";
@@ -73,7 +75,7 @@ async function backupOf(database: Pick<ReplicatedDatabase, "snapshot">): Promise
 }
 
 async function newMachine(t: TestContext): Promise<PageMachine> {
-  const machine = nodePageMachine(nodeInspector(new AbortController().signal));
+  const machine = nodePageMachine(nodeInspector(sqliteModule(), new AbortController().signal));
   await machine.durable.openIn({ dataDir: scratchFolder(), mustSync: false, tell: assert.fail });
   t.after(() => machine.durable.close());
   return machine;

@@ -244,8 +244,8 @@ interface OwnProgramOptions {
   readonly waitsForLock?: boolean;
   /** There can be no other replica, so this one need not listen for a leader before it runs itself. */
   readonly leadsAtOnce?: boolean;
-  /** Those of the product that uses the replica, for its metrics. */
-  readonly moreAlarms?: () => Iterable<string>;
+  /** Gets what neither a logger nor a listener gets. Default: it becomes a warning of the process. */
+  readonly warn?: (text: string) => void;
 }
 
 /** What the server sets. */
@@ -342,7 +342,7 @@ export function startReplica<Command, Result, Query, Answer>(
     waitsForLock,
     byName,
     backing,
-    moreAlarms,
+    warn = warnOfFault,
     ...ofEngine
   } = checked.own;
   const { clock, randomHex } = platform;
@@ -355,7 +355,7 @@ export function startReplica<Command, Result, Query, Answer>(
     clock,
     () => replica.isClosing,
     // Without this message, a process that was started twice would appear to hang.
-    (text) => (logger ? logger.info({ replica: id }, text) : warnOfFault(text)),
+    (text) => (logger ? logger.info({ replica: id }, text) : warn(text)),
   );
   const replica: Replica<Command, Result, Query, Answer> = new Replica({
     archivesLog: backupPlan?.logEveryMs !== undefined,
@@ -384,7 +384,7 @@ export function startReplica<Command, Result, Query, Answer>(
     electionMs: checked.electionMs,
     requestTimeoutMs: checked.requestTimeoutMs,
     logger,
-    onUnheard: warnOfFault,
+    onUnheard: warn,
     explainFailure: checked.storage === null ? (error) => ofDataDirectory(error, dataDir) : undefined,
     counters: () => ({ ...counters }),
     timeSync: timingInto(logSyncs),
@@ -403,13 +403,9 @@ export function startReplica<Command, Result, Query, Answer>(
           platform.backupMedium,
         );
   if (metrics) {
-    const status = (): ReplicaStatus => {
-      const found = statusWith(replica.status(), backups);
-      return { ...found, alarms: [...found.alarms, ...(moreAlarms?.() ?? [])] };
-    };
     fillRegistry(metrics, {
       isOpen: () => replica.isOpen,
-      status,
+      status: () => statusWith(replica.status(), backups),
       measurements,
       archiveAgeMs: backups?.archiveAgeMs,
     });

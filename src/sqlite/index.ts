@@ -1,9 +1,9 @@
 // `synod/sqlite`: a replicated SQLite database, for any ORM or with named commands.
 
 export type { DatabaseListener, ListenOptions } from "../sql/api/listen-options.js";
-export type { ReplicatedDatabase } from "../sql/api/replicated-database.js";
 export type { DatabaseFetch } from "../sql/hrana/fetch-type.js";
 export { createDatabase, type DatabaseOptions } from "./create-database/create-database.js";
+export type { ReplicatedDatabase } from "./create-database/replicated-database.js";
 export type {
   RunResult,
   SqlDatabase,

@@ -24,6 +24,8 @@ export interface Layout {
 const words = (text: string): string[] => text.split(" ");
 const inSource = (text: string): string[] => words(text).map((name) => `src/${name}`);
 
+const IN_ANY_THREAD = "database/tasks database/engine database/blocks sql library/for-products runtime base";
+
 export const LAYOUT: Layout = {
   imports: {
     "src/cli": inSource(
@@ -48,6 +50,10 @@ export const LAYOUT: Layout = {
     "src/runtime": [],
     "src/base": [],
     "src/sqlite/named-commands": inSource("sqlite/shared sql library/for-products runtime base"),
+    // Each of these runs in a thread of its own, so none imports another.
+    "src/database/program": inSource(`database/border ${IN_ANY_THREAD}`),
+    "src/database/replica": inSource(`database/border ${IN_ANY_THREAD}`),
+    "src/database/worker": inSource(IN_ANY_THREAD),
     "src/server/kv": inSource("library/for-products transport/proto base"),
     "src/library/machine": inSource("base"),
     "src/library/wal": inSource("library/wire library/faults paxos base"),
@@ -68,7 +74,7 @@ export const LAYOUT: Layout = {
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
     "src/database": words("salvage program replica worker border tasks engine blocks"),
-    "src/database/replica": words("sessions workers pages"),
+    "src/database/replica": words("serving sessions workers pages"),
     "src/database/replica/pages": words("pages.ts proposing machine.ts store.ts plain-files.ts state saved"),
     "src/database/blocks": words("sharing changes files sizes.ts blocks.ts"),
     "src/sqlite": words("named-commands create-database shared"),
@@ -79,7 +85,9 @@ export const LAYOUT: Layout = {
     "src/library": words(
       "for-products threads rewind.ts create-replica.ts api node replica wal wire faults machine",
     ),
-    "src/library/node": words("rewind backup s3 directory network node-clock.ts random-hex.ts"),
+    "src/library/node": words(
+      "rewind backup s3 directory network cluster-mode.ts node-clock.ts random-hex.ts",
+    ),
     "src/library/replica": words(
       "discovery custom reception.ts replica.ts engine startup peers leadership members snapshots health time state calls status.ts ports.ts replica-config.ts sizes.ts",
     ),

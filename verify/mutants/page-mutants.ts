@@ -297,7 +297,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages watch late",
     what: "a live query takes a commit during its run as seen",
-    file: "src/database/replica/sessions/live-query.ts",
+    file: "src/database/replica/sessions/next-change.ts",
     find: "seen = version;",
     replace: "seen = replica.isReadable ? pages.current.version : version;",
     caughtBy: { search: "database", check: "missesNoCommit" },
@@ -305,7 +305,7 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages watch view",
     what: "a live query waits for an entry that names its view",
-    file: "src/database/replica/sessions/live-query.ts",
+    file: "src/database/replica/sessions/next-change.ts",
     find: "areOrdinary ? named : null",
     replace: "named",
     caughtBy: { search: "database", check: "missesNoCommit" },

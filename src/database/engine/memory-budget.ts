@@ -30,18 +30,25 @@ function limitFor(need: Need, totalBytes: number): number {
   return need === "small" ? totalBytes : Math.floor(SHARE_OF_LARGE * totalBytes);
 }
 
+/** All replicas' threads have a `MemoryBudget` on the same counters. */
+export interface SharedBudget {
+  readonly totalBytes: number;
+  readonly used: Int32Array;
+  /** The sum of what the accounts have set aside. It is real memory, so it is kept within `totalBytes`. */
+  readonly aside: Int32Array;
+}
+
 export class MemoryBudget implements AnswerMemory {
   readonly totalBytes: number;
-  readonly #used = newCounter();
-  /** The sum of what the accounts have set aside. It is real memory, so it never exceeds `totalBytes`. */
-  #asideBytes = 0;
+  readonly shared: SharedBudget;
 
-  constructor(totalBytes: number) {
+  constructor(totalBytes: number, { used, aside } = { used: newCounter(), aside: newCounter() }) {
     this.totalBytes = totalBytes;
+    this.shared = { totalBytes, used, aside };
   }
 
   get usedBytes(): number {
-    return UNIT * Atomics.load(this.#used, 0);
+    return UNIT * Atomics.load(this.shared.used, 0);
   }
 
   get isScarce(): boolean {
@@ -49,14 +56,14 @@ export class MemoryBudget implements AnswerMemory {
   }
 
   hold(bytes: number): () => void {
-    Atomics.add(this.#used, 0, unitsOf(bytes));
-    return () => void Atomics.sub(this.#used, 0, unitsOf(bytes));
+    Atomics.add(this.shared.used, 0, unitsOf(bytes));
+    return () => void Atomics.sub(this.shared.used, 0, unitsOf(bytes));
   }
 
   openAccount(): MemoryAccount {
     return new MemoryAccount({
       totalBytes: this.totalBytes,
-      used: this.#used,
+      used: this.shared.used,
       own: newCounter(),
       aside: newCounter(),
     });
@@ -64,15 +71,16 @@ export class MemoryBudget implements AnswerMemory {
 
   /** For a worker that stays without work: what SQLite has grown by no longer keeps answers waiting. */
   setAside(account: MemoryAccount): void {
-    const units = Math.floor(Math.min(account.bytes, this.totalBytes - this.#asideBytes) / UNIT);
-    this.#asideBytes += UNIT * units;
+    const room = Math.max(0, this.totalBytes - UNIT * Atomics.load(this.shared.aside, 0));
+    const units = Math.floor(Math.min(account.bytes, room) / UNIT);
+    Atomics.add(this.shared.aside, 0, units);
     Atomics.add(account.shared.aside, 0, units);
     account.giveBack(UNIT * units);
   }
 
   /** Call this once, when its worker has ended. */
   closeAccount(account: MemoryAccount): void {
-    this.#asideBytes -= account.asideBytes;
+    Atomics.sub(this.shared.aside, 0, unitsOf(account.asideBytes));
     account.giveBack(account.bytes);
   }
 }

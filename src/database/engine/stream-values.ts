@@ -20,6 +20,9 @@ export const NEW_STREAM: StreamValues = {
   hasWritten: false,
 };
 
+/** A connection that lasts has no earlier stream, so `changes()` and `last_insert_rowid()` are never refused. */
+export const NEW_CONNECTION: StreamValues = { ...NEW_STREAM, hasInserted: true, hasWritten: true };
+
 /** The settings of a connection, with their defaults. As in libSQL, foreign keys are on. */
 export const STREAM_PRAGMAS: ReadonlyMap<string, number> = new Map(
   Object.entries({

@@ -1,16 +1,26 @@
 // The ports of one database. A module that is loaded twice also calls `listen` twice, and gets the same listener.
 import { isDeepStrictEqual } from "node:util";
 import { hostPortText } from "../../base/host-port.js";
+import { isClusterWorker } from "../../library/for-products/files.js";
+import { sendable } from "../../library/for-products/threads.js";
 import type { CheckedListenOptions, DatabaseListener } from "../../sql/api/listen-options.js";
-import { listen } from "../../sql/api/listener.js";
-import type { Backend } from "../../sql/hrana/backend.js";
+import { listenFor } from "../../sql/api/listener.js";
+import { processBudget } from "./node-program.js";
+import type { RemoteReplica } from "./remote-replica.js";
+import { RemoteService } from "./remote-service.js";
 
 export class Listeners {
-  readonly #backend: Backend;
+  readonly #replica: RemoteReplica;
   readonly #open = new Map<CheckedListenOptions, Promise<DatabaseListener>>();
 
-  constructor(backend: Backend) {
-    this.#backend = backend;
+  constructor(replica: RemoteReplica) {
+    this.#replica = replica;
+  }
+
+  /** Those that have failed to start have told their callers. */
+  async close(): Promise<void> {
+    const started = await Promise.allSettled(this.#open.values());
+    await Promise.all(started.map((each) => each.status === "fulfilled" && each.value.close()));
   }
 
   async listen(options: CheckedListenOptions): Promise<DatabaseListener> {
@@ -29,7 +39,13 @@ export class Listeners {
 
   async #start(options: CheckedListenOptions): Promise<DatabaseListener> {
     try {
-      const { url, close } = await listen(this.#backend, options);
+      const { url, close } = await (isClusterWorker()
+        ? this.#listenHere(options)
+        : this.#listenAtReplica(options));
+      if (!this.#replica.isOpen) {
+        await close();
+        throw this.#replica.closedError();
+      }
       return {
         url,
         close: () => {
@@ -41,5 +57,28 @@ export class Listeners {
       this.#open.delete(options);
       throw error;
     }
+  }
+
+  async #listenAtReplica(options: CheckedListenOptions): Promise<DatabaseListener> {
+    const { port } = this.#replica;
+    // The symbol of `synod sql serve` stays, because its replica is in this thread.
+    const { service, url } = await port.ask("listen", {
+      ...options,
+      ...sendable("the options of listen", options),
+    });
+    const close = (): Promise<void> =>
+      port.ask("closeService", service).catch((error: unknown) => {
+        // Otherwise the port has been closed with the database.
+        if (port.isOpen) throw error;
+      });
+    return { url, close };
+  }
+
+  /** The workers of `node:cluster` can share a port only in their main threads. */
+  async #listenHere(options: CheckedListenOptions): Promise<DatabaseListener> {
+    const replica = this.#replica;
+    const { maxAnswerBytes, maxStreams, url } = options;
+    const service = await replica.port.ask("openService", { maxAnswerBytes, maxStreams }, url);
+    return listenFor(new RemoteService(replica, service), { replica, memory: processBudget() }, options);
   }
 }

@@ -1,46 +1,30 @@
 // `dataDir: ":memory:"`: one replica whose log and pages are in memory. Everything above the files runs as it does with
 // a directory, so a test sees what production would.
-import {
-  type CheckedReplica,
-  checkReplica,
-  type OwnOptions,
-  type ReplicaOptions,
-  type ReplicaStorage,
-  type StorageFile,
-} from "../../library/for-products/replicas.js";
+
+import type { CheckedReplica, ReplicaStorage, StorageFile } from "../../library/for-products/replicas.js";
 import type { Entry } from "../blocks/changes/entry.js";
 import { MemoryFolder } from "../blocks/files/memory-folder.js";
 import { PAGE_SIZES } from "../blocks/sizes.js";
 import { type Inspection, inspect } from "../engine/inspection.js";
-import { sqliteModule } from "../engine/sqlite-module.js";
-import { LONE_OPTIONS, OF_CLUSTERS } from "./lone-replica.js";
+import type { WasmModule } from "../engine/wasm.js";
 import { PageMachine } from "./pages/machine.js";
 
-export const IN_MEMORY = ":memory:";
 /** The log fills its files in advance, and no other replica will ask for old entries. */
 const LOG_SIZES = { segmentBytes: 256 << 10, tailBytes: 256 << 10 };
 
-/** Throws a `TypeError` if an option is invalid. */
-export function replicaInMemory(
-  own: OwnOptions,
-  options: Omit<ReplicaOptions<never>, "machine">,
-): CheckedReplica<Entry, boolean, never, never> {
-  const needsDisk = [...OF_CLUSTERS, "backups" as const].find((name) => options[name] !== undefined);
-  if (needsDisk !== undefined)
-    throw new TypeError(
-      `a database in ${IN_MEMORY} has one replica, and ends with its process: remove the option ${needsDisk}, or name a directory in dataDir`,
-    );
+type Parts = Pick<CheckedReplica<Entry, boolean, never, never>, "own" | "dataDir" | "storage" | "machine">;
+
+export function partsInMemory(module: WasmModule): Parts {
   const folder = new MemoryFolder();
   // No worker can reach these files.
   const inspecting = (kind: Inspection) => async (name: string) =>
-    inspect(kind, sqliteModule(), folder.contentOf(name), folder);
+    inspect(kind, module, folder.contentOf(name), folder);
   const machine = new PageMachine({
     openDisk: async () => folder,
     sizes: PAGE_SIZES,
     inspector: { adopt: inspecting("adopt"), check: inspecting("check") },
   });
-  const files = { dataDir: undefined, storage: storageInMemory(), machine };
-  return checkReplica({ ...own, ...LOG_SIZES, leadsAtOnce: true }, { ...options, ...LONE_OPTIONS, ...files });
+  return { own: { ...LOG_SIZES, leadsAtOnce: true }, dataDir: "", storage: storageInMemory(), machine };
 }
 
 export function storageInMemory(): ReplicaStorage {

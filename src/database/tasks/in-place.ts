@@ -1,4 +1,4 @@
-// Most reads take less time than a message to a worker, so each is first tried on the main thread, under tight limits.
+// Most reads take less time than a message to a worker, so each is first tried on an event loop, under tight limits.
 // Rule: only a success counts. Any error may be due to those limits, so a worker runs the read again.
 
 import { assert } from "../../base/assert.js";
@@ -36,11 +36,22 @@ export class InPlace {
     this.#context = context;
   }
 
+  /** What a read has to wait for, if others have had their share of this turn. Ask again afterwards. */
+  get nextTurn(): Promise<void> | null {
+    const turn = this.#turn;
+    return turn !== null && this.#context.clock.now() >= turn.until ? turn.ended : null;
+  }
+
   /** Resolves with null if the task needs a reading worker. */
   async attempt(task: Task, snapshot: Snapshot): Promise<TaskResult | null> {
+    while (this.nextTurn !== null) await this.nextTurn;
+    return this.runNow(task, snapshot);
+  }
+
+  /** The same for a caller that has waited for `nextTurn`. */
+  runNow(task: Task, snapshot: Snapshot): TaskResult | null {
     if (task.queries.some((query) => sizeOf(query) > IN_PLACE_BYTES)) return null;
     const { clock, memory } = this.#context;
-    while (this.#turn !== null && clock.now() >= this.#turn.until) await this.#turn.ended;
     if (memory.usedBytes >= memory.totalBytes) return null;
     this.#turn ??= {
       until: clock.now() + TURN_MS,

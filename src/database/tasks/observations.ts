@@ -1,5 +1,5 @@
 // Records a replica's statements for its metrics and its log of slow statements. Rule: values are never logged.
-import { doublingBounds, Histogram } from "../../base/histogram.js";
+import { type Distribution, doublingBounds, Histogram } from "../../base/histogram.js";
 import { queueMicrotask } from "../../runtime/timers.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import { withoutLiterals } from "../engine/sql-text.js";
@@ -12,6 +12,40 @@ export interface SlowLog {
   write(statement: { readonly ms: number; readonly sql: string }): void;
 }
 
+export function slowLogOf(
+  options: { readonly slowStatementMs: number; readonly doubleQuotedText: boolean },
+  warn: (fields: object, text: string) => void,
+): SlowLog {
+  return {
+    thresholdMs: options.slowStatementMs,
+    quotes: options.doubleQuotedText ? `'"` : "'",
+    write: (statement) => warn(statement, "slow statement"),
+  };
+}
+
+/** What one thread has observed, as plain data. */
+export interface SqlCounts {
+  readonly statements: number;
+  readonly errors: ReadonlyMap<string, number>;
+  readonly statementSeconds: Distribution;
+  readonly lockWaitSeconds: Distribution;
+}
+
+export function sumOfCounts(a: SqlCounts, b: SqlCounts): SqlCounts {
+  const errors = new Map(a.errors);
+  for (const [code, count] of b.errors) errors.set(code, count + (errors.get(code) ?? 0));
+  return {
+    statements: a.statements + b.statements,
+    errors,
+    statementSeconds: sumOfTimes(a.statementSeconds, b.statementSeconds),
+    lockWaitSeconds: sumOfTimes(a.lockWaitSeconds, b.lockWaitSeconds),
+  };
+}
+
+function sumOfTimes(a: Distribution, b: Distribution): Distribution {
+  return { bounds: a.bounds, counts: a.counts.map((count, i) => count + b.counts[i]!), sum: a.sum + b.sum };
+}
+
 /** From 0.1 ms to 52 s. */
 const BOUNDS = doublingBounds(0.0001, 20);
 
@@ -22,6 +56,11 @@ export class Observations {
   readonly errors = new Map<string, number>();
   statements = 0;
   slowLog: SlowLog | null = null;
+
+  get counts(): SqlCounts {
+    const { statements, errors, statementSeconds, lockWaitSeconds } = this;
+    return { statements, errors, statementSeconds, lockWaitSeconds };
+  }
 
   noteResult(queries: readonly Query[], { timesMs, failure }: TaskResult): void {
     for (const [i, ms] of timesMs.entries()) this.#noteStatement(queries[i]!.sql, ms);

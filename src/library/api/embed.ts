@@ -150,7 +150,9 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
 /** What the platform provides beside the replica. */
 export interface EmbeddedParts {
   readonly measurements: () => ReplicaMeasurements;
-  readonly backups?: { alarms(): string[]; stop(): Promise<void> } | undefined;
+  readonly backups?:
+    | { alarms(): string[]; stop(): Promise<void>; archiveAgeMs?(): number | undefined }
+    | undefined;
 }
 
 export function statusWith(status: ReplicaStatus, backups: EmbeddedParts["backups"]): ReplicaStatus {

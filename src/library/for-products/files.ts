@@ -8,6 +8,7 @@ export {
   withTemporaryFile,
   writeChecked,
 } from "../node/backup/local-files.js";
+export { isClusterWorker } from "../node/cluster-mode.js";
 export { SQLITE_MAGIC } from "../node/database-file.js";
 export { fileErrorIn, ofDataDirectory } from "../node/directory/file-errors.js";
 export { removeFile, renameFile, syncDirectory, syncDirectoryNow } from "../node/directory/file-names.js";

@@ -3,7 +3,7 @@
 export { failsUnlessBusy } from "../api/busy.js";
 export { type EmbeddedParts, type EmbeddedReplica, embed } from "../api/embed.js";
 export { fillRegistry, type MetricsRegistry } from "../api/fill-registry.js";
-export { lead } from "../api/lead.js";
+export { type LeaderWork, lead } from "../api/lead.js";
 export type { Methods } from "../api/named.js";
 export { executing } from "../api/version.js";
 export { pause, waitUntil } from "../api/waiting.js";

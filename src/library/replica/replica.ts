@@ -355,6 +355,11 @@ export class Replica<C, R, Q, A> {
     return this.#running?.time.majorityNow() ?? this.options.clock.wallNow();
   }
 
+  /** How far the cluster's time is ahead of the own time of day. */
+  get clockCorrectionMs(): number {
+    return this.#running?.time.correctionMs ?? 0;
+  }
+
   get isTimeReady(): boolean {
     // This notices a jump of the clock.
     this.wallNow();
@@ -676,6 +681,11 @@ export class Replica<C, R, Q, A> {
   /** Whether `read` with `local` would be answered now. */
   get isReadable(): boolean {
     return this.#stage === "running" && this.#phase.unsoundReason === null;
+  }
+
+  /** As in `status`, but cheaper. */
+  get appliedUpTo(): number {
+    return this.#execution?.appliedUpTo ?? 0;
   }
 
   /** Grows whenever the state here may have changed. */

@@ -26,13 +26,28 @@ export interface OwnServer {
   readonly [OWN_SERVER]?: (onRequest: RequestListener) => Server;
 }
 
-export async function listen(
+type Service = Pick<HranaService, "answer" | "close">;
+
+/** What a port needs of a backend, beside its service. */
+export interface PortOwner extends Pick<Backend, "memory"> {
+  readonly replica: { report(text: string, error: unknown): void };
+}
+
+export function listen(
   backend: Backend,
+  options: CheckedListenOptions & OwnServer,
+): Promise<DatabaseListener> {
+  return listenFor(new HranaService(backend, options, options.url), backend, options);
+}
+
+/** The service is closed with the port. */
+export async function listenFor(
+  service: Service,
+  backend: PortOwner,
   options: CheckedListenOptions & OwnServer,
 ): Promise<DatabaseListener> {
   const { replica } = backend;
   const { host, port, tls, maxStreams } = options;
-  const service = new HranaService(backend, options, options.url);
   const create = options[OWN_SERVER] ?? ((onRequest: RequestListener) => serverOf(tls, onRequest));
   const server = create((request, response) => {
     const send = ({ status, body, large }: HttpAnswer): void => {
@@ -98,7 +113,7 @@ function serverOf(tls: CheckedListenOptions["tls"], onRequest: RequestListener):
 
 async function answerTo(
   request: IncomingMessage,
-  service: HranaService,
+  service: Service,
   { authToken, maxRequestBytes }: CheckedListenOptions,
   gone: AbortSignal,
 ): Promise<HttpAnswer> {

@@ -10,7 +10,7 @@ const STALLED_MS = 10_000;
 export async function sendPieces(
   pieces: Iterable<string>,
   response: ServerResponse,
-  { memory }: Backend,
+  { memory }: Pick<Backend, "memory">,
 ): Promise<void> {
   // A response that is queued behind another has no socket yet, and is not told of its end.
   const { socket } = response.req;

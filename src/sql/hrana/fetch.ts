@@ -11,7 +11,7 @@ export function fetchOf(service: Pick<HranaService, "answer">): DatabaseFetch {
 }
 
 /** The client passes on what its `fetch` throws, and gives up the stream. */
-export function prismaFetchOf(service: HranaService): DatabaseFetch {
+export function prismaFetchOf(service: Pick<HranaService, "answer" | "closeStream">): DatabaseFetch {
   return async (input, init) => {
     const answer = await answerTo(service, input, init);
     const error = answer.pipeline?.results.map(errorIn).find(Boolean);

@@ -1,5 +1,6 @@
 // Hrana over HTTP with JSON, apart from how requests arrive: its routes, and the streams that batons stand for.
 
+import type { CancelSignal } from "../../base/cancel.js";
 import { AnswerRows, inPieces } from "./answer-rows.js";
 import type { Backend } from "./backend.js";
 import { batonOf, stateIn } from "./baton.js";
@@ -19,7 +20,7 @@ export interface HttpAnswer {
   /** JSON, or nothing. */
   readonly body: string;
   /** Takes the place of `body`, for a caller that has asked for it. That caller must free the rows. */
-  readonly large?: { readonly pieces: Generator<string>; readonly rows: AnswerRows };
+  readonly large?: { readonly pieces: Generator<string>; readonly rows: Pick<AnswerRows, "disown" | "free"> };
   /** What `body` says, if a pipeline has run. */
   readonly pipeline?: PipelineResponse;
 }
@@ -36,6 +37,32 @@ const PROBES = ["/health", "/v2", "/v3"];
 export function refusal(status: number, code: string, message: string): HttpAnswer {
   // The client for Go looks for `error`.
   return { status, body: JSON.stringify({ message, code, error: message }) };
+}
+
+export function closedRefusal(): HttpAnswer {
+  return refusal(503, "CLOSED", "the database is closed");
+}
+
+export function workHasEnded(): HttpAnswer {
+  return refusal(
+    400,
+    "STREAM_EXPIRED",
+    "the fetch that exclusively() gives works only until its work has ended: use database.fetch",
+  );
+}
+
+export function isPipeline(method: string, path: string): boolean {
+  return method === "POST" && PIPELINES.includes(path);
+}
+
+export function writerFor(path: string): (response: PipelineResponse) => Iterable<string> {
+  return path === CURSOR ? cursorJson : pipelineJson;
+}
+
+export function textOf(parts: Iterable<string>): string {
+  let text = "";
+  for (const part of parts) text += part;
+  return text;
 }
 
 export class HranaService {
@@ -67,13 +94,14 @@ export class HranaService {
     });
   }
 
-  /** `gone` says that the client no longer waits for the answer. */
+  /** `gone` says that the client no longer waits for the answer. A new stream gets its session from `backend`. */
   async answer(
     method: string,
     path: string,
     body: string,
-    gone?: AbortSignal,
+    gone?: CancelSignal,
     takesPieces = false,
+    backend = this.#backend,
   ): Promise<HttpAnswer> {
     if (method === "GET" && PROBES.includes(path)) return { status: 200, body: "" };
     if (method !== "POST" || !(PIPELINES.includes(path) || path === CURSOR))
@@ -85,9 +113,10 @@ export class HranaService {
     try {
       return await this.#run(
         readPipeline(body, path === CURSOR),
-        path === CURSOR ? cursorJson : pipelineJson,
+        writerFor(path),
         gone,
         takesPieces,
+        backend,
       );
     } catch (error) {
       if (!(error instanceof BadRequest)) throw error;
@@ -109,15 +138,16 @@ export class HranaService {
   async #run(
     { baton, requests }: Pipeline,
     write: (response: PipelineResponse) => Iterable<string>,
-    gone: AbortSignal | undefined,
+    gone: CancelSignal | undefined,
     takesPieces: boolean,
+    backend: Backend,
   ): Promise<HttpAnswer> {
     const { maxAnswerBytes, maxStreams } = this.#limits;
-    if (this.#isClosed) return refusal(503, "CLOSED", "the database is closed");
+    if (this.#isClosed) return closedRefusal();
     const kept = this.#take(baton);
     if (kept === undefined && this.#running + this.#waiting.size >= maxStreams)
       return refusal(503, "SQLITE_BUSY", `${maxStreams} streams are open: close some, or raise maxStreams`);
-    const stream = kept ?? this.#open(baton);
+    const stream = kept ?? this.#open(baton, backend);
     if (stream === undefined)
       return refusal(
         400,
@@ -142,8 +172,7 @@ export class HranaService {
       const pipeline = { baton: next, baseUrl, results };
       if (takesPieces && rows.isLarge)
         return { status: 200, body: "", large: { pieces: inPieces(write(pipeline)), rows }, pipeline };
-      let body = "";
-      for (const part of write(pipeline)) body += part;
+      const body = textOf(write(pipeline));
       rows.free();
       return { status: 200, body, pipeline };
     } catch (error) {
@@ -163,10 +192,10 @@ export class HranaService {
   }
 
   /** Undefined if the baton is that of a transaction. */
-  #open(baton: string | null): Stream | undefined {
+  #open(baton: string | null, backend: Backend): Stream | undefined {
     if (baton !== null && this.#spent.has(baton)) return undefined;
     const state = baton === null ? undefined : stateIn(baton);
-    const session = state === null ? undefined : this.#backend.open(state);
+    const session = state === null ? undefined : backend.open(state);
     return session && new Stream(session);
   }
 

@@ -17,6 +17,7 @@ export interface SomeReplica
     | "explain"
     | "hasMachine"
     | "failure"
+    | "fenceReason"
     | "isClosing"
     | "isOpen"
     | "isReadable"

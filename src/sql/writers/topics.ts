@@ -9,4 +9,6 @@ export const SqlTopic = {
   reservation: 30,
   /** To any member. The free space on its disk: see `sqlite/create-database/sessions/room.ts`. */
   room: 31,
+  /** To any member. Whether its program answers: see `database/replica/serving/program-watchdog.ts`. */
+  program: 32,
 } as const;

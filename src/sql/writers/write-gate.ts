@@ -1,5 +1,3 @@
-// When a replica may write: it has the write lock, has caught up, and no other has written during its exclusive work.
-import { AsyncLocalStorage } from "node:async_hooks";
 import { assert } from "../../base/assert.js";
 import { waitUntil } from "../../library/for-products/replicas.js";
 import { busy, type SqlError } from "../queries/sql-error.js";
@@ -60,9 +58,7 @@ export class WriteGate {
   #freshMark = 0;
   /** There is at most one exclusion at a time. It is set during a turn, and cleared when that run of the work ends. */
   #exclusion: Exclusion | null = null;
-  /** This recognizes a call from within the exclusive work, which would otherwise wait for its own end. */
-  readonly #within = new AsyncLocalStorage<Exclusion>();
-  /** It settles when all exclusive work requested so far has ended. New work waits for it, unless it is nested. */
+  /** It settles when all exclusive work requested so far has ended. New work waits for it. */
   #lastExclusive: Promise<unknown> = Promise.resolve();
 
   constructor(access: GateAccess, timeoutMs: number, reservation?: OwnReservation) {
@@ -148,9 +144,8 @@ export class WriteGate {
     return exclusion;
   }
 
-  /** As `ReplicatedDatabase` says. `turn` is that of `WriterQueue`. */
+  /** As `ReplicatedDatabase` says, for a call that is not nested. `turn` is that of `WriterQueue`. */
   exclusively<T>(work: () => T | PromiseLike<T>, turn: () => Promise<() => void>): Promise<T> {
-    if (this.#within.getStore() === this.#exclusion) return Promise.resolve().then(work);
     const run = async (): Promise<T> => {
       for (let runs = 1; ; runs += 1) {
         const done = this.lock.need();
@@ -158,15 +153,13 @@ export class WriteGate {
         try {
           await this.#begin(exclusion, turn);
           // Some migrators return their error.
-          const result = await this.#within.run(exclusion, work);
+          const result = await work();
           assert(this.#exclusion === exclusion, "an exclusion lasts until its work has ended");
           if (!this.#wasInVain(exclusion)) return result;
           if (runs === MOST_RUNS) throw overtaken();
         } catch (error) {
           if (runs === MOST_RUNS || !this.#wasInVain(exclusion)) throw error;
         } finally {
-          // On older versions of Node.js, it slows down every promise.
-          this.#within.disable();
           this.#exclusion = null;
           done();
         }

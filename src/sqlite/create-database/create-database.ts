@@ -10,12 +10,12 @@ import {
   type ReplicaOptions,
   startReplica,
 } from "../../library/for-products/replicas.js";
-import { facadeOf } from "../../sql/api/facade.js";
 import { wholeNumber } from "../../sql/api/listen-options.js";
 import { listen } from "../../sql/api/listener.js";
-import type { ReplicatedDatabase } from "../../sql/api/replicated-database.js";
 import { builtInDriver, checkDriver, type SqliteDriver } from "../shared/native/driver.js";
+import { facadeOf } from "./facade.js";
 import { databaseMachine } from "./machine/machine.js";
+import type { ReplicatedDatabase } from "./replicated-database.js";
 import { sessionsOf } from "./sessions/sessions.js";
 import { statementBackend } from "./statement-backend.js";
 import { statementMigrator } from "./statement-migrator.js";

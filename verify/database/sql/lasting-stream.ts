@@ -1,6 +1,7 @@
 // A connection of `database.sqlite3` in the shape of a stream. It checks the promises on which ORMs count.
+
 import assert from "node:assert/strict";
-import type { LastingConnection } from "../../../src/database/replica/sessions/lasting-connection.js";
+import type { RemoteConnection } from "../../../src/database/program/remote-connection.js";
 import { plainQuery } from "../../../src/database/tasks/runner.js";
 import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-for-tests.js";
 import { SqlError } from "../../../src/sql/queries/sql-error.js";
@@ -11,7 +12,7 @@ export class LastingStream implements UsedStream {
   readonly isLasting = true;
   readonly #stage: Stage;
   readonly #server: Server;
-  readonly #connection: LastingConnection;
+  readonly #connection: RemoteConnection;
 
   constructor(stage: Stage, server: Server) {
     this.#stage = stage;
@@ -24,13 +25,13 @@ export class LastingStream implements UsedStream {
   }
 
   pipeline(request: Request): Promise<object[]> {
-    const { session } = this.#connection;
+    const connection = this.#connection;
     return this.#server.whileAlive(async () => {
-      if (request.type === "close") session.close();
+      if (request.type === "close") connection.close();
       if (request.type === "execute") await this.#execute({ ...request.stmt, args: [] });
-      if (request.type === "describe")
-        await session.describe(request.sql).catch((error) => Promise.reject(new Failure(error)));
-      return [{ is_autocommit: session.isAutocommit }];
+      const checked = request.type === "describe" ? await connection.check(request.sql) : null;
+      if (checked instanceof SqlError) throw new Failure(checked);
+      return [{ is_autocommit: connection.state.isAutocommit }];
     });
   }
 
@@ -48,9 +49,9 @@ export class LastingStream implements UsedStream {
     if (interrupts) connection.interrupt();
     const outcome = await running;
     const commits = /(?:COMMIT|RELEASE outer)$/.test(sql);
-    if (commits) assert.ok(connection.session.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
+    if (commits) assert.ok(connection.state.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
     if (sql.endsWith("BEGIN"))
-      assert.ok(!connection.session.isAutocommit, "staysAtomic: BEGIN has begun nothing");
+      assert.ok(!connection.state.isAutocommit, "staysAtomic: BEGIN has begun nothing");
     if (!(outcome instanceof SqlError)) return { ...outcome, columns: [] };
     assert.doesNotMatch(
       sql,

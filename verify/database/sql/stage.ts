@@ -2,15 +2,17 @@
 
 import assert from "node:assert/strict";
 import type { StateId } from "../../../src/database/blocks/blocks.js";
+import { post, programOf } from "../../../src/database/border-for-tests.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
+import type { RemoteConnection } from "../../../src/database/program/remote-connection.js";
 import type { Context } from "../../../src/database/replica/sessions/context.js";
-import type { LastingConnection } from "../../../src/database/replica/sessions/lasting-connection.js";
 import { Sessions } from "../../../src/database/replica/sessions/sessions.js";
 import type { ThreadPlatform } from "../../../src/database/replica/workers/port.js";
 import { SimulatedThreads } from "../../../src/database/replica/workers/threads-for-tests.js";
+import type { InPlace } from "../../../src/database/tasks/in-place.js";
 import type { Ran, Run } from "../../../src/database/tasks/messages.js";
 import { Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
-import { HranaService } from "../../../src/sql/hrana/service.js";
+import type { HranaService } from "../../../src/sql/hrana/service.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
 import { ArchiveCheck } from "../../archive/archive-check.js";
 import { archiveTo } from "../../archive/cluster.js";
@@ -50,7 +52,7 @@ const OF_FAULTS = [
 export interface Server {
   readonly client: TestClient;
   exclusively(work: (client: TestClient) => Promise<void>): Promise<void>;
-  connect(): LastingConnection;
+  connect(): RemoteConnection;
   whileAlive<T>(call: () => Promise<T>): Promise<T>;
   readonly context: Context;
   killWorker(): void;
@@ -136,7 +138,9 @@ export class Stage {
       ...TIMEOUTS,
       maxAgeMs: this.maxAgeMs,
     });
-    this.#watchInPlace(sessions);
+    const program = programOf(life, { sessions, threads, limits: LIMITS });
+    this.#watchInPlace(sessions.context.inPlace);
+    this.#watchInPlace(program.quickReads.inPlace);
     this.finalReads.watch(life, sessions.context);
     let unreportedKills = 0;
     replica.on("fault", ({ text, error }) => {
@@ -145,14 +149,15 @@ export class Stage {
       if (unreportedKills < 0) world.fail(new Error(`staysWell: ${text}`, { cause: error }));
     });
     const clientOf = (service: Pick<HranaService, "answer">): TestClient =>
-      new TestClient((path, body, gone) => whileAlive(life, () => service.answer("POST", path, body, gone)));
-    const client = clientOf(new HranaService(sessions.backend("program"), LIMITS));
-    if (!life.isWitness) this.watchers.addTo(life, sessions.context, client);
+      new TestClient((path, body, gone) => whileAlive(life, () => post(service, path, body, gone)));
+    const client = clientOf(program.service);
+    if (!life.isWitness) this.watchers.addTo(life, program.replica, client);
     return {
       client,
       context: sessions.context,
-      exclusively: (work) => whileAlive(life, () => sessions.exclusively((shared) => work(clientOf(shared)))),
-      connect: () => sessions.connect({}),
+      exclusively: (work) =>
+        whileAlive(life, () => program.exclusive.run((shared) => work(clientOf(shared)))),
+      connect: () => program.connect({}),
       whileAlive: (call) => whileAlive(life, call),
       killWorker: () => {
         if (threads.count === 0) return;
@@ -199,10 +204,10 @@ export class Stage {
       this.reach("a statement fails, and still commits");
   }
 
-  #watchInPlace({ context: { inPlace } }: Sessions): void {
-    const attempt = inPlace.attempt.bind(inPlace);
-    inPlace.attempt = async (task, snapshot) => {
-      const result = await attempt(task, snapshot);
+  #watchInPlace(inPlace: InPlace): void {
+    const runNow = inPlace.runNow.bind(inPlace);
+    inPlace.runNow = (task, snapshot) => {
+      const result = runNow(task, snapshot);
       if (result === null) return null;
       this.history.noteRun(task, result, snapshot.id, null);
       this.reach("a read runs in place");

@@ -1,8 +1,9 @@
 // Live queries on every replica, with slow functions and slow readers. Whenever the writers rest, the last result of
 // each must be what its query gives then.
+
 import assert from "node:assert/strict";
-import type { Context } from "../../../src/database/replica/sessions/context.js";
-import { watch } from "../../../src/database/replica/sessions/live-query.js";
+import { watch } from "../../../src/database/program/live-query.js";
+import type { RemoteReplica } from "../../../src/database/program/remote-replica.js";
 import { Failure, type TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import { SqlError } from "../../../src/sql/queries/sql-error.js";
 import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
@@ -46,7 +47,7 @@ export class Watchers {
     this.#onSchema();
   }
 
-  addTo(life: PageLife, context: Context, client: TestClient): void {
+  addTo(life: PageLife, remote: RemoteReplica, client: TestClient): void {
     const { dice, statements, world } = this.#stage;
     const start = (): Promise<void> => {
       const ofSchema = dice.pick(statements.schema.tables).name;
@@ -57,12 +58,12 @@ export class Watchers {
       const sql = `SELECT * FROM ${table === "bulk" ? "sizes" : table}`;
       const read = (): Promise<unknown> =>
         client.rows(sql).then((rows) => rows.map(String).sort(), missingTable);
-      return this.#follow({ life, table, read, last: undefined }, context);
+      return this.#follow({ life, table, read, last: undefined }, remote);
     };
     this.#hasSchema.then(start).catch((error: Error) => world.fail(error));
   }
 
-  async #follow(watcher: Watcher, context: Context): Promise<void> {
+  async #follow(watcher: Watcher, remote: RemoteReplica): Promise<void> {
     const { dice, world } = this.#stage;
     const { process, replica } = watcher.life;
     const dawdle = (): Promise<void> => world.sleep(dice.pick([0, 30, 100]));
@@ -71,7 +72,7 @@ export class Watchers {
     this.#all.push(watcher);
     for (; process.isAlive && replica.isOpen; await world.sleep(100)) {
       try {
-        for await (watcher.last of watch(context, query, tables, undefined)) await dawdle();
+        for await (watcher.last of watch(remote, query, tables, undefined)) await dawdle();
       } catch (error) {
         if (!process.isAlive || !replica.isOpen) return;
         if (error instanceof Failure || error instanceof SqlError) this.#stage.excuse(error, "a watch");

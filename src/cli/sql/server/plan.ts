@@ -2,7 +2,7 @@
 // never ignored, or three replicas would silently be three databases, and a port would be open.
 import { hostPortText, isLoopback } from "../../../base/host-port.js";
 import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
-import type { DatabaseOptions } from "../../../database/open-database.js";
+import type { DatabaseOptions } from "../../../database/program/api.js";
 import { UsageError } from "../../failures.js";
 import { parseDuration } from "../../format/go-duration.js";
 import { planBackups } from "../../serve/backup-settings.js";

@@ -3,7 +3,7 @@
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { messageOf } from "../../../base/thrown.js";
-import type { ReplicatedDatabase } from "../../../database/open-database.js";
+import type { ReplicatedDatabase } from "../../../database/program/api.js";
 
 /** Each may see more than the one before. A monitor is whoever reaches the port for metrics. */
 export type Caller = "stranger" | "monitor" | "client";

@@ -2,7 +2,7 @@
 import { hostname } from "node:os";
 import type { Logger } from "pino";
 import { isForeseen } from "../../../base/thrown.js";
-import { openDatabase } from "../../../database/open-database.js";
+import { openServedDatabase } from "../../../database/open-database.js";
 import { MemberRemoved } from "../../../library/replica/members/member-error.js";
 import { processRegistry } from "../../../server/etcd/metrics/process-registry.js";
 import { CommandFailed, explained, REMOVED_STATUS } from "../../failures.js";
@@ -46,7 +46,7 @@ async function serve(plan: SqlPlan, token: string, logger: Logger): Promise<void
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
   const { clients, peers } = await openTls(plan.tls, logger);
   const metrics = processRegistry();
-  const database = openDatabase({ ...plan.database, tls: peers, logger, metrics });
+  const database = openServedDatabase({ ...plan.database, tls: peers, logger, metrics });
   const run = async (): Promise<never> => {
     await database.ready();
     logger.info({}, "ready to serve client requests");

@@ -3,7 +3,6 @@ import { randomUUID } from "node:crypto";
 import { close, closeSync, constants, openSync, readSync, rmSync, statfsSync, writeSync } from "node:fs";
 import { mkdir, open, readdir, rm } from "node:fs/promises";
 import { join } from "node:path";
-import { isMainThread } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
 import { renameFile, syncDirectory } from "../../../library/for-products/files.js";
 import type { StatePlace } from "../../../library/for-products/machines.js";
@@ -16,8 +15,8 @@ export function pagesFolder(dataDir: string): string {
 }
 
 /** For any thread. `folder` must exist by the time that something spills. */
-export function nodeScratchDisk(folder: string): ScratchDisk {
-  return { openTemporary: () => openTemporary(join(folder, `scratch-${randomUUID()}`)) };
+export function nodeScratchDisk(folder: string, closesLater = false): ScratchDisk {
+  return { openTemporary: () => openTemporary(join(folder, `scratch-${randomUUID()}`), closesLater) };
 }
 
 export async function openNodeDisk({ dataDir, mustSync }: StatePlace): Promise<PageDisk> {
@@ -25,7 +24,7 @@ export async function openNodeDisk({ dataDir, mustSync }: StatePlace): Promise<P
   await mkdir(folder, { recursive: true, mode: 0o700 });
   if (mustSync) await syncDirectory(dataDir);
   return {
-    ...nodeScratchDisk(folder),
+    ...nodeScratchDisk(folder, true),
     list: () => readdir(folder),
     open: (name) => openStored(join(folder, name), mustSync),
     rename: (from, to) => renameFile(join(folder, from), join(folder, to)),
@@ -57,12 +56,12 @@ export function readableFile(path: string, descriptor: number): ReadableFile {
   };
 }
 
-function openTemporary(path: string): TemporaryFile {
+function openTemporary(path: string, closesLater: boolean): TemporaryFile {
   const descriptor = openSync(path, "wx+", 0o600);
   // Node.js closes the files of a worker that is terminated, so a file without a name leaves nothing behind.
   rmSync(path, { force: true });
-  // The end of a worker would cancel a close that is still queued.
-  if (!isMainThread) return writableFile(path, descriptor);
+  // The end of an SQL worker would cancel a close that is still queued.
+  if (!closesLater) return writableFile(path, descriptor);
   // Closing frees its blocks, which can take long. An error could only be about bytes that nobody needs any more.
   return { ...writableFile(path, descriptor), close: () => close(descriptor, () => {}) };
 }

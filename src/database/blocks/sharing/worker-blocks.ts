@@ -1,26 +1,20 @@
 // A worker's end of a link. It reads from shared memory and from the file, and asks the main thread for the rest.
-import { closeSync, openSync } from "node:fs";
+
 import { receiveMessageOnPort } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
 import { BLOCK_BYTES, type BlockSource, blockCount, released, type Snapshot, Unreadable } from "../blocks.js";
-import type { ReadableFile } from "../files/disk.js";
-import { readableFile } from "../files/node-disk.js";
+import { type AttachedFile, attachFile } from "./attached-file.js";
 import { type BlockLink, type BlockReply, type BlockRequest, LinkState } from "./link.js";
-import { isRetired, readShared, type TableMemory } from "./shared-table.js";
+import { isRetired, readShared } from "./shared-table.js";
 
 /** A scan gets this many blocks with each request, as after a large transaction that is not saved yet. */
 const READ_AHEAD = 32;
-
-interface Attachment {
-  readonly memory: TableMemory;
-  readonly file: (ReadableFile & { readonly descriptor: number }) | null;
-}
 
 export class WorkerBlocks implements BlockSource {
   readonly #link: BlockLink;
   readonly #isOnDisk: boolean;
   readonly #buffer = new Uint8Array(BLOCK_BYTES);
-  #attached: Attachment | null = null;
+  #attached: AttachedFile | null = null;
   /** The blocks of the last reply. */
   #fetched = { version: 0, first: 0, count: 0, bytes: new Uint8Array(0) };
 
@@ -49,22 +43,15 @@ export class WorkerBlocks implements BlockSource {
   }
 
   /** Null if the file has just been replaced or set aside. */
-  #attach(): Attachment | null {
+  #attach(): AttachedFile | null {
     if (this.#attached !== null) {
       if (!isRetired(this.#attached.memory)) return this.#attached;
-      if (this.#attached.file !== null) closeSync(this.#attached.file.descriptor);
+      this.#attached.close();
       this.#attached = null;
     }
     const reply = this.#ask({ kind: "file" });
     assert(reply.kind === "file", "the reply has the file");
-    const { path, memory } = reply.file;
-    try {
-      const descriptor = this.#isOnDisk ? openSync(path, "r") : null;
-      const file = descriptor === null ? null : { ...readableFile(path, descriptor), descriptor };
-      this.#attached = { memory, file };
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
-    }
+    this.#attached = attachFile(reply.file, this.#isOnDisk);
     return this.#attached;
   }
 

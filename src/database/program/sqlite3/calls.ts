@@ -1,16 +1,22 @@
 // The calls of one `Database` and its statements. They run one at a time, and each ends with its callback.
+
 import type { EventEmitter } from "node:events";
 import { queueMicrotask } from "../../../runtime/timers.js";
+import type { Query } from "../../../sql/hrana/backend.js";
+import type { Outcome } from "../../../sql/queries/results.js";
 import { SqlError } from "../../../sql/queries/sql-error.js";
-import type { LastingConnection, QueuedCall } from "../../replica/sessions/lasting-connection.js";
+import type { RemoteConnection } from "../remote-connection.js";
 import { sqlite3ErrorOf } from "./values.js";
 
 export type Callback = (...results: never[]) => void;
 /** Resolves with what the callback gets after its null. */
-export type Work = (connection: LastingConnection) => unknown[] | Promise<unknown[]>;
+export type Work = (connection: RemoteConnection) => unknown[] | Promise<unknown[]>;
+
+/** The replica's thread would otherwise keep each connection that the program drops without closing it. */
+const dropped = new FinalizationRegistry<RemoteConnection>((connection) => connection.close());
 
 export class Calls {
-  readonly connection: LastingConnection;
+  readonly connection: RemoteConnection;
   /** The queue has no limit, because refusing one call of a queued transaction would commit the others. */
   #last: Promise<void> = Promise.resolve();
   /** How many queued calls that have not begun look like reads. */
@@ -19,16 +25,19 @@ export class Calls {
   /** What all calls get once the connection is closed. */
   refusal: SqlError | null = null;
 
-  constructor(connection: LastingConnection) {
+  constructor(connection: RemoteConnection) {
     this.connection = connection;
+    dropped.register(this, connection);
   }
 
-  get running(): QueuedCall {
-    return { calledAt: this.#calledAt, isReadBehind: () => this.#reads > 0 };
+  /** For the work of the running call. */
+  execute(query: Query): Promise<Outcome> {
+    return this.connection.execute(query, this.#calledAt, () => this.#reads > 0);
   }
 
   add(caller: EventEmitter, callback: Callback | undefined, work: Work, isRead = false): void {
     const calledAt = this.connection.now();
+    if (isRead && this.#reads === 0) this.connection.noteReadBehind();
     if (isRead) this.#reads += 1;
     this.#last = this.#last.then(async () => {
       if (isRead) this.#reads -= 1;

@@ -3,7 +3,7 @@ import { EventEmitter } from "node:events";
 import { queueMicrotask } from "../../../runtime/timers.js";
 import { orThrow, refused } from "../../../sql/queries/sql-error.js";
 import { Code, sqliteError } from "../../engine/codes.js";
-import type { Sessions } from "../../replica/sessions/sessions.js";
+import type { ProgramSide } from "../program-side.js";
 import type { Sqlite3Database, Sqlite3Module } from "./api.js";
 import { type Callback, Calls, takeCallback } from "./calls.js";
 import { Statement } from "./statement.js";
@@ -19,13 +19,13 @@ const MODES = {
 };
 const MISSING_EVENTS: readonly unknown[] = ["trace", "profile", "change"];
 
-export function sqlite3Of(sessions: Sessions): Sqlite3Module {
+export function sqlite3Of(program: ProgramSide): Sqlite3Module {
   const sqlite3: Sqlite3Module = {
     ...Code,
     ...MODES,
     Database: class extends Database {
       constructor(filename: string, ...rest: unknown[]) {
-        super(sessions, filename, rest);
+        super(program, filename, rest);
       }
     },
     verbose: () => sqlite3,
@@ -38,13 +38,13 @@ class Database extends EventEmitter implements Sqlite3Database {
   readonly filename: string;
   open = false;
 
-  constructor(sessions: Sessions, filename: string, rest: unknown[]) {
+  constructor(program: ProgramSide, filename: string, rest: unknown[]) {
     super();
     const callback = takeCallback(rest);
     const [mode] = rest;
     const isReadOnly = typeof mode === "number" && (mode & MODES.OPEN_READONLY) !== 0;
     this.filename = filename;
-    this.#calls = new Calls(sessions.connect({ foreign_keys: 0, ...(isReadOnly && { query_only: 1 }) }));
+    this.#calls = new Calls(program.connect({ foreign_keys: 0, ...(isReadOnly && { query_only: 1 }) }));
     // A test would take the real data for its own, and Sequelize would run all transactions on one connection.
     if (filename === ":memory:" || filename === "")
       this.#calls.refusal = sqliteError(
@@ -59,11 +59,11 @@ class Database extends EventEmitter implements Sqlite3Database {
   }
 
   get inTransaction(): boolean {
-    return !this.#calls.connection.session.isAutocommit;
+    return !this.#calls.connection.state.isAutocommit;
   }
 
   get hasForeignKeys(): boolean {
-    return this.#calls.connection.session.values.pragmas.foreign_keys !== 0;
+    return this.#calls.connection.state.values.pragmas.foreign_keys !== 0;
   }
 
   prepare(sql: string, ...given: unknown[]): Statement {
@@ -143,7 +143,7 @@ class Database extends EventEmitter implements Sqlite3Database {
     const calls = this.#calls;
     const close = (): [] => {
       calls.refusal = sqliteError(Code.MISUSE, "Database is closed");
-      calls.connection.session.close();
+      calls.connection.close();
       return this.#become("close");
     };
     void calls.untilEmpty().then(() => calls.add(this, callback, close));

@@ -36,11 +36,10 @@ export class Statement extends EventEmitter implements Sqlite3Statement {
   /** For `Database.prepare`. */
   compile(given: unknown[]): this {
     this.#isPrepared = true;
-    return this.#call(given, async ({ session }) => {
-      await session.describe(this.#first).catch((error: unknown) => {
-        // Few programs listen for errors here. A fault of the cluster is reported when the statement runs.
-        if (!(error instanceof SqlError) || error.code === "SQLITE_ERROR") throw error;
-      });
+    return this.#call(given, async (connection) => {
+      const outcome = await connection.check(this.#first);
+      // Few programs listen for errors here. A fault of the cluster is reported when the statement runs.
+      if (outcome instanceof SqlError && outcome.code === "SQLITE_ERROR") throw outcome;
       return [];
     });
   }
@@ -120,8 +119,8 @@ export class Statement extends EventEmitter implements Sqlite3Statement {
       stopsAtFirstRow: rows === "first",
       hasOptionalArguments: true,
     };
-    const result = orThrow(await connection.executeQueued(query, this.#calls.running));
-    const { rowid, changes } = connection.session.values;
+    const result = orThrow(await this.#calls.execute(query));
+    const { rowid, changes } = connection.state.values;
     this.lastID = Number(rowid);
     this.changes = Number(changes);
     return rowsOf(result);

@@ -1,11 +1,13 @@
 // All that the sessions use of a replica's pages, in the main thread: they pin a snapshot, read its blocks, and commit
 // what an overlay has changed. docs/internals/database.md has the rules that comments in this folder cite by number.
+
 import { assert } from "../../../base/assert.js";
 import { CommandRefused, OutcomeUnknown, StateCorrupt } from "../../../library/for-products/errors.js";
 import { WitnessMachine } from "../../../library/for-products/replicas.js";
 import type { BlockSource, Snapshot } from "../../blocks/blocks.js";
 import type { ScratchDisk, TemporaryFile } from "../../blocks/files/disk.js";
 import type { SharedFile } from "../../blocks/sharing/link.js";
+import type { LatestTime } from "../../border/latest-time.js";
 import { type PageReplica, storeOf } from "./machine.js";
 import { Chain } from "./proposing/chain.js";
 import { commit, discardAbandoned, type Outcome, type Proposal } from "./proposing/commit.js";
@@ -52,6 +54,10 @@ export class Pages implements BlockSource, ScratchDisk {
   /** The version with which this replica has started, or has installed another's state. Only while it is readable. */
   get firstVersion(): number {
     return this.#store.state.table.memory.firstVersion;
+  }
+
+  get latestTime(): LatestTime {
+    return this.#store.time;
   }
 
   /** SQL's 'now', in milliseconds since 1970. */

@@ -1,6 +1,6 @@
 // What all sessions of a replica share.
 import { WitnessMachine, waitUntil } from "../../../library/for-products/replicas.js";
-import { busy, refused } from "../../../sql/queries/sql-error.js";
+import { busy, refused, type SqlError } from "../../../sql/queries/sql-error.js";
 import type { SomeReplica } from "../../../sql/writers/some-replica.js";
 import { type GateAccess, WriteGate } from "../../../sql/writers/write-gate.js";
 import type { Timeouts } from "../../../sql/writers/writer-queue.js";
@@ -47,6 +47,9 @@ export class Context implements GateAccess {
    * tries again if the count has grown meanwhile.
    */
   busyCalls = 0;
+  onFailure = (): void => {};
+  /** The program's thread has given no sign of life for long (T4). */
+  isProgramHung = false;
   /** Since when the transaction that has this replica's turn has waited for its client. Otherwise it is infinite. */
   silentSince = Number.POSITIVE_INFINITY;
   /** This is the number of the newest stream. No number is used twice. */
@@ -84,6 +87,11 @@ export class Context implements GateAccess {
       : null;
   }
 
+  /** Whether `pages` can be read now. */
+  get hasState(): boolean {
+    return this.replica.isReadable && this.replica.fenceReason === null && this.refusalOfWitness === null;
+  }
+
   get position(): StateId {
     return this.pages.current.id;
   }
@@ -110,10 +118,25 @@ export class Context implements GateAccess {
     return this.pages.pin();
   }
 
-  /** The same, but the state may be as old as `maxAgeMs` allows. */
-  pinRecent(): Promise<Snapshot> {
-    const isFresh = this.#freshness.isFresh && !this.needsFence;
+  /** The same, but the state may be as old as `maxAgeMs` allows. A read may know a version that is fresh enough. */
+  pinRecent(freshVersion = 0): Promise<Snapshot> {
+    const isFresh = this.isFresh || this.#freshness.hasReached(freshVersion);
     return isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
+  }
+
+  /** Until then, the program's reads need no catch-up. */
+  get freshUntil(): number {
+    return this.needsFence ? Number.NEGATIVE_INFINITY : this.#freshness.until;
+  }
+
+  get isFresh(): boolean {
+    return this.replica.clock.now() < this.freshUntil;
+  }
+
+  /** For a call that has failed for another reason than its SQL. */
+  noteFailure({ code }: SqlError): void {
+    if (code === "SQLITE_BUSY") this.busyCalls += 1;
+    this.onFailure();
   }
 
   /** After a start, no statement runs until the clock has been compared with another (T1). */

@@ -17,19 +17,21 @@ export class Freshness {
   /** The state had this version when this replica last caught up. */
   #version = 0;
 
-  /** With an age of 0, it is never fresh. */
+  /** With an age of 0, it is never fresh. With an infinite one, it catches up only once. */
   constructor(replica: SomeReplica, pages: Pages, maxAgeMs: number) {
     this.#replica = replica;
     this.#pages = pages;
     this.#maxAgeMs = maxAgeMs;
   }
 
-  get isFresh(): boolean {
-    const { clock, isReadable } = this.#replica;
-    // The copy of another replica's state may be older than what has been read here.
-    return (
-      clock.now() < this.#asOf + this.#maxAgeMs && isReadable && this.#pages.firstVersion <= this.#version
-    );
+  /** The time until which the state is fresh. */
+  get until(): number {
+    return this.hasReached(this.#version) ? this.#asOf + this.#maxAgeMs : Number.NEGATIVE_INFINITY;
+  }
+
+  /** For a version that this replica has had. The copy of another replica's state may be older than that. */
+  hasReached(version: number): boolean {
+    return version > 0 && this.#replica.isReadable && this.#pages.firstVersion <= version;
   }
 
   /** Lets the replica catch up, and notes how fresh that makes its state. Do not call this on a witness. */
@@ -46,11 +48,12 @@ export class Freshness {
   async keepUp(isWitness: () => boolean): Promise<void> {
     const replica = this.#replica;
     const untilDue = (): number => this.#asOf + this.#maxAgeMs / 2 - replica.clock.now();
-    while (this.#maxAgeMs > 0) {
+    while (this.#maxAgeMs > 0 && Number.isFinite(this.#maxAgeMs)) {
       await waitUntil(replica, () => replica.isReadable);
       if (!replica.isOpen || isWitness()) return;
       try {
         if (untilDue() <= 0) await this.catchUp();
+        replica.waiters.wake();
       } catch (error) {
         // The state gets too old, and the next reader is told why.
         if (replica.isOpen && !isBusy(error)) throw error;

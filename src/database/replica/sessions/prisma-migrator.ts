@@ -9,7 +9,7 @@ import { endsTransaction, kindOf } from "../../engine/statement-kind.js";
 import { plainQuery } from "../../tasks/runner.js";
 import type { Sessions } from "./sessions.js";
 
-export function prismaMigrator(sessions: Sessions): Migrator {
+export function prismaMigrator(sessions: Sessions): Pick<Migrator, "rowsOf" | "apply"> {
   const { replica } = sessions.context;
   const run = async (queries: readonly Query[]): Promise<Result[]> => {
     const session = sessions.migratorSession();
@@ -22,8 +22,6 @@ export function prismaMigrator(sessions: Sessions): Migrator {
     }
   };
   return {
-    exclusively: (work) => sessions.writers.exclusively(work),
-    report: (fault) => replica.report(fault),
     rowsOf: async (sql) => (await run([{ ...plainQuery(sql), wantsRows: true }]))[0]!.rows,
     async apply(migration) {
       const statements = [...statementsOf(migrationOf({ sql: withoutIdlePragmas(migration.sql) }).text)];

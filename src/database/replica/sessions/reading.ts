@@ -23,11 +23,16 @@ export interface Read {
   readonly snapshot: Snapshot;
   readonly client: TaskClient;
   readonly waited?: MemoryWait | undefined;
+  /** It has been tried in place already. */
+  readonly needsWorker?: boolean | undefined;
 }
 
 /** For a stream without temporary objects. */
 export async function readAnywhere(context: Context, read: Read): Promise<Done> {
-  const result = context.pages.isDiskBusy() ? null : await context.inPlace.attempt(read.task, read.snapshot);
+  const result =
+    read.needsWorker || context.pages.isDiskBusy()
+      ? null
+      : await context.inPlace.attempt(read.task, read.snapshot);
   if (result !== null) return { result, thread: null };
   const done = await readInWorker(context, read);
   if (done !== null) return done;

@@ -10,6 +10,7 @@ import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { NO_RESULT, type Outcome, unpacked } from "../../../sql/queries/results.js";
 import { busy, clientHasGone, idleForTooLong, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Snapshot } from "../../blocks/blocks.js";
+import type { QuickAttempt } from "../../border/calls.js";
 import type { Mode } from "../../engine/connection.js";
 import { withoutLiterals } from "../../engine/sql-text.js";
 import {
@@ -95,6 +96,8 @@ export class Session {
   isGone = false;
   /** The running statement has joined the queue of writers. */
   isAmongWriters = false;
+  /** The program's thread has tried the present call, which is a single read. */
+  quickAttempt: QuickAttempt | undefined;
 
   constructor(context: Context, writers: Writers, origin: Origin, values: StreamValues) {
     this.#context = context;
@@ -125,6 +128,12 @@ export class Session {
 
   get hasTemporaryObjects(): boolean {
     return this.#home !== null;
+  }
+
+  /** Whether a read needs nothing of this session but its values, and would change nothing in it. */
+  get canReadElsewhere(): boolean {
+    const isUnbound = this.isAutocommit && this.#home === null && this.#endTurn === null;
+    return isUnbound && !("defer_foreign_keys" in this.values.pragmas);
   }
 
   beginPipeline(): void {
@@ -220,7 +229,7 @@ export class Session {
       const error = sqlErrorOf(thrown);
       if (error instanceof FatalTask) observations.noteFatal(queries, replica.clock.now() - startedAt);
       observations.noteError(error.code);
-      if (error.code === "SQLITE_BUSY") this.#context.busyCalls += 1;
+      this.#context.noteFailure(error);
       return error;
     } finally {
       this.#isRunning = false;
@@ -359,6 +368,7 @@ export class Session {
       snapshot: pinned ?? (await this.#pin(onlyReads)),
       client: this,
       waited: this.#waited,
+      needsWorker: this.quickAttempt?.needsWorker,
     };
     try {
       if (!context.replica.isTimeReady) await context.untilTimeIsReady();
@@ -376,7 +386,7 @@ export class Session {
   #pin(onlyReads: boolean): Promise<Snapshot> {
     const context = this.#context;
     const mayBeOld = onlyReads && this.#policy.mayReadRecent && !context.gate.isExclusive;
-    return mayBeOld ? context.pinRecent() : context.pinLatest();
+    return mayBeOld ? context.pinRecent(this.quickAttempt?.version) : context.pinLatest();
   }
 
   /** While a migrator has foreign keys off, a table may be half rebuilt, and what others wrote to it would be lost. */

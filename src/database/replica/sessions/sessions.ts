@@ -6,7 +6,8 @@ import type { Backend } from "../../../sql/hrana/backend.js";
 import { refused } from "../../../sql/queries/sql-error.js";
 import { LockKeeper } from "../../../sql/writers/lock-keeper.js";
 import type { SomeReplica } from "../../../sql/writers/some-replica.js";
-import { decodeValues, NEW_STREAM, type StreamValues } from "../../engine/stream-values.js";
+import type { QuickAttempt } from "../../border/calls.js";
+import { decodeValues, NEW_CONNECTION, NEW_STREAM, type StreamValues } from "../../engine/stream-values.js";
 import type { Pages } from "../pages/pages.js";
 import type { ThreadPlatform } from "../workers/port.js";
 import { Context, type SessionTimeouts } from "./context.js";
@@ -20,14 +21,10 @@ import { Writers } from "./writers.js";
 
 /** Calls and transactions of this process that are open at a time. */
 export const MOST_OWN_STREAMS = 65_536;
-/** A connection that lasts has no earlier stream, so `changes()` and `last_insert_rowid()` are never refused. */
-const NEW_CONNECTION = { ...NEW_STREAM, hasInserted: true, hasWritten: true };
 
 export class Sessions {
   readonly context: Context;
   readonly writers: Writers;
-  /** This is the connection of the running exclusive work, which nested calls share. It is null once that is closed. */
-  #shared: SharedConnection | null = null;
 
   /** Once for a replica. The threads end when it stops. */
   constructor(replica: SomeReplica, pages: Pages, platform: ThreadPlatform, timeouts: SessionTimeouts) {
@@ -43,7 +40,7 @@ export class Sessions {
     });
   }
 
-  backend(origin: Origin): Backend {
+  backend(origin: Origin, quickAttempt?: QuickAttempt): Backend {
     const { context, writers } = this;
     return {
       replica: context.replica,
@@ -51,16 +48,16 @@ export class Sessions {
       idleTransactionMs: context.timeouts.idleTransactionMs,
       open(state) {
         const values = state === undefined ? NEW_STREAM : decodeValues(state);
-        return values === null ? undefined : new OwnStream(new Session(context, writers, origin, values));
+        if (values === null) return undefined;
+        const session = new Session(context, writers, origin, values);
+        session.quickAttempt = quickAttempt;
+        return new OwnStream(session);
       },
     };
   }
 
-  connect(pragmas: StreamValues["pragmas"]): LastingConnection {
-    return new LastingConnection(
-      this.context,
-      new Session(this.context, this.writers, "lasting", { ...NEW_CONNECTION, pragmas }),
-    );
+  connect(values: StreamValues): LastingConnection {
+    return new LastingConnection(this.context, new Session(this.context, this.writers, "lasting", values));
   }
 
   /** Close it afterwards. */
@@ -69,16 +66,12 @@ export class Sessions {
   }
 
   exclusively<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
-    // There is a connection already only for a call from within other work.
-    return this.writers.exclusively(() =>
-      this.#shared === null ? this.#withConnection(work) : work(this.#shared),
-    );
+    return this.writers.exclusively(() => this.#withConnection(work));
   }
 
   async #withConnection<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
     const limits = { maxAnswerBytes: MOST_ANSWER_BYTES, maxStreams: MOST_OWN_STREAMS };
     const shared = new SharedConnection(this.migratorSession(), this.backend("migrator"), limits);
-    this.#shared = shared;
     this.context.exclusiveWork = Symbol();
     let result: T;
     let wasOpen: boolean;
@@ -90,7 +83,6 @@ export class Sessions {
     } finally {
       this.context.exclusiveWork = null;
       wasOpen = await shared.close();
-      this.#shared = null;
     }
     if (wasOpen)
       throw refused(

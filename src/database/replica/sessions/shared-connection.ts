@@ -1,9 +1,13 @@
 // The one connection of exclusive work. All its streams share a session, and their requests run one at a time.
 
-import type { Clock } from "../../../base/clock.js";
 import type { Backend, Query, WholeTransaction } from "../../../sql/hrana/backend.js";
 import { errorIn } from "../../../sql/hrana/responses.js";
-import { HranaService, type HttpAnswer, refusal, type ServiceLimits } from "../../../sql/hrana/service.js";
+import {
+  HranaService,
+  type HttpAnswer,
+  type ServiceLimits,
+  workHasEnded,
+} from "../../../sql/hrana/service.js";
 import type { Outcome } from "../../../sql/queries/results.js";
 import { refused } from "../../../sql/queries/sql-error.js";
 import { plainQuery } from "../../tasks/runner.js";
@@ -57,7 +61,6 @@ class SharedStream extends OwnStream {
 
 export class SharedConnection {
   readonly #session: Session;
-  readonly #clock: Clock;
   readonly #service: HranaService;
   /** It settles when all requests so far have ended. Each new request waits for it. */
   #last: Promise<unknown> = Promise.resolve();
@@ -78,7 +81,6 @@ export class SharedConnection {
         return !session.isAutocommit && this.#owner !== stream;
       });
     this.#session = session;
-    this.#clock = backend.replica.clock;
     this.#service = new HranaService({ ...backend, open }, limits);
   }
 
@@ -97,8 +99,6 @@ export class SharedConnection {
 
   /** Resolves with whether it had to roll back a transaction. */
   async close(): Promise<boolean> {
-    // Clients do not wait for the request that closes a stream.
-    await new Promise<void>((resolve) => this.#clock.soon(resolve));
     await Promise.allSettled([this.#last]);
     this.#isClosed = true;
     await Promise.allSettled([this.#last]);
@@ -109,12 +109,7 @@ export class SharedConnection {
   }
 
   async #answerNow(request: Parameters<HranaService["answer"]>): Promise<HttpAnswer> {
-    if (this.#isClosed)
-      return refusal(
-        400,
-        "STREAM_EXPIRED",
-        "the fetch that exclusively() gives works only until its work has ended: use database.fetch",
-      );
+    if (this.#isClosed) return workHasEnded();
     const session = this.#session;
     const wasAutocommit = session.isAutocommit;
     const answer = await this.#service.answer(...request);

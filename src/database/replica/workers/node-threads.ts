@@ -1,13 +1,12 @@
 // The threads of Node.js: workers that run SQL for a replica, and those that examine a file.
+
 import { once } from "node:events";
-import { availableParallelism, totalmem } from "node:os";
-import { getHeapStatistics } from "node:v8";
+import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 import { type CancelSignal, untilCanceled } from "../../../base/cancel.js";
 import { PAGE_SIZES } from "../../blocks/sizes.js";
 import type { Inspection } from "../../engine/inspection.js";
-import { MemoryBudget } from "../../engine/memory-budget.js";
-import { sqliteModule } from "../../engine/sqlite-module.js";
+import type { WasmModule } from "../../engine/wasm.js";
 import type { Job } from "../../tasks/job.js";
 import { NODE_HOST } from "../../tasks/node-host.js";
 import type { Pages } from "../pages/pages.js";
@@ -16,42 +15,33 @@ import { serveBlocks } from "./block-server.js";
 import type { ThreadPlatform } from "./port.js";
 import { WORKER_SOURCE } from "./worker-source.js";
 
-let budget: MemoryBudget | undefined;
-
-/** For all databases of this process. A small heap says that memory is short, also where no container does. */
-export function processBudget(): MemoryBudget {
-  const memory = Math.min(totalmem(), process.constrainedMemory?.() || totalmem());
-  budget ??= new MemoryBudget(Math.min(memory / 6, getHeapStatistics().heap_size_limit / 4));
-  return budget;
-}
-
-function startWorker(job: Job): Worker {
+function startWorker(module: WasmModule, job: Job): Worker {
   return new Worker(WORKER_SOURCE, {
     eval: true,
     name: "synod-database",
     // The program's loaders and preloaded modules have nothing to do here.
     execArgv: [],
     env: {},
-    workerData: { module: sqliteModule(), job },
+    workerData: { module, job },
     transferList: job.kind === "serve" ? [job.link.port] : [],
     resourceLimits: { maxYoungGenerationSizeMb: 6 },
   });
 }
 
 /** `folder` has the pages, and gets the scratch files. It is null for a database in memory. */
-export function nodeThreads(pages: Pages, folder: string | null): ThreadPlatform {
+export function nodeThreads(module: WasmModule, pages: Pages, folder: string | null): ThreadPlatform {
   return {
     cores: availableParallelism(),
     inPlaceHost: () => ({
       ...NODE_HOST,
-      module: sqliteModule(),
+      module,
       blocks: pages,
       disk: pages,
       sizes: PAGE_SIZES,
     }),
     start(signals, { onReply, onDeath }) {
       const { link, close } = serveBlocks(pages);
-      const worker = startWorker({
+      const worker = startWorker(module, {
         kind: "serve",
         link,
         folder,
@@ -71,8 +61,13 @@ export function nodeThreads(pages: Pages, folder: string | null): ThreadPlatform
   };
 }
 
-async function inspectInWorker(kind: Inspection, path: string, signal: CancelSignal): Promise<void> {
-  const worker = startWorker({ kind, path });
+async function inspectInWorker(
+  module: WasmModule,
+  kind: Inspection,
+  path: string,
+  signal: CancelSignal,
+): Promise<void> {
+  const worker = startWorker(module, { kind, path });
   try {
     const [status] = await untilCanceled(once(worker, "exit"), signal);
     if (status !== 0) throw new Error(`the thread that examines it has exited with status ${status}`);
@@ -82,9 +77,9 @@ async function inspectInWorker(kind: Inspection, path: string, signal: CancelSig
 }
 
 /** `closing` ends the check of an import, which can take minutes. */
-export function nodeInspector(closing: CancelSignal): Inspector {
+export function nodeInspector(module: WasmModule, closing: CancelSignal): Inspector {
   return {
-    adopt: (path) => inspectInWorker("adopt", path, closing),
-    check: (path, signal) => inspectInWorker("check", path, signal),
+    adopt: (path) => inspectInWorker(module, "adopt", path, closing),
+    check: (path, signal) => inspectInWorker(module, "check", path, signal),
   };
 }

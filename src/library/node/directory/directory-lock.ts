@@ -1,10 +1,12 @@
 // Locks a data directory, and says who has it or why it cannot be used. A file in it names the process for users; the
 // lock itself is in `system-lock.ts`.
+
 import { readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
 import { Closed } from "../../replica/calls/errors.js";
 import { DataDirectoryError, LOCK_NAME } from "../../wal/identity.js";
+import { isClusterWorker } from "../cluster-mode.js";
 import { causeAndWayOut } from "./file-errors.js";
 import { makeDirectory } from "./make-directory.js";
 import { type DirectoryLock, type Holder, takeSystemLock } from "./system-lock.js";
@@ -54,9 +56,7 @@ export async function lockDirectory(path: string, wait: LockWait = NO_WAIT): Pro
 
 /** If each worker simply got another directory, each would silently have data of its own. */
 function adviceIfInUse(): string {
-  // Loaded only in a child process. The types describe it as an ES module.
-  const cluster = process.send && (process.getBuiltinModule("node:cluster") as { isWorker?: boolean });
-  return cluster?.isWorker
+  return isClusterWorker()
     ? "workers of node:cluster cannot share it, so give each its own id, address and directory in one cluster, or let them call a server"
     : "stop that process, or use another data directory";
 }

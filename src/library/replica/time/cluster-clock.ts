@@ -102,6 +102,11 @@ export class ClusterClock {
     return wall + this.#correctionMs;
   }
 
+  /** What `now` adds to the own time of day. */
+  get correctionMs(): number {
+    return this.#correctionMs;
+  }
+
   /** Like `now`, but only a majority overrules the own clock. For an expiry, the earlier time is not the safer one. */
   majorityNow(): number {
     const now = this.now();

@@ -92,6 +92,10 @@ export class Timekeeper {
     return this.#clock.majorityNow();
   }
 
+  get correctionMs(): number {
+    return this.#clock.correctionMs;
+  }
+
   /** Whether a command may get the time that `now` has just returned. */
   get isReady(): boolean {
     return this.#clock.isKnown && !this.#hasTimeOfBadBackup;

@@ -1,8 +1,10 @@
 // The writers of `createDatabase`. Batches that wait together share a trial and an entry. Rule: no client learns
 // anything of a trial until the state on which it ran is known to be the latest.
+
 import { NoSpace, OutcomeUnknown } from "../../../library/for-products/errors.js";
 import type { Outcomes } from "../../../sql/queries/results.js";
 import { SqlError } from "../../../sql/queries/sql-error.js";
+import { Nesting } from "../../../sql/writers/nesting.js";
 import { type Waiter, type WaitingBatch, WriterQueue } from "../../../sql/writers/writer-queue.js";
 import type { DatabaseState } from "../machine/database-state.js";
 import type { Entry, LoggedTransaction } from "../machine/entry.js";
@@ -27,6 +29,7 @@ interface Tried {
 export class Writers extends WriterQueue<Batch, Outcomes> {
   readonly #access: Access;
   readonly #committer: Committer;
+  readonly #nesting = new Nesting();
 
   constructor(access: Access, timeoutMs: number) {
     const committer = new Committer(access, timeoutMs);
@@ -45,6 +48,11 @@ export class Writers extends WriterQueue<Batch, Outcomes> {
       if (await committer.propose(prepared.entry, prepared.effect, transaction.costMs)) return null;
     }
     throw committer.timedOut();
+  }
+
+  override exclusively<T>(work: () => T | PromiseLike<T>): Promise<T> {
+    if (this.#nesting.outer !== null) return Promise.resolve().then(work);
+    return super.exclusively(() => this.#nesting.run({}, work));
   }
 
   protected mayBlock(batch: Batch): boolean {

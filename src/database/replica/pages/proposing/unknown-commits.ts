@@ -22,6 +22,7 @@ export class UnknownCommits {
   /** Call this before a client is told. */
   add(): void {
     this.#count += 1;
+    this.#replica.waiters.wake();
   }
 
   /** It is false until the replica has opened its directory, and so knows whether it has run before. */

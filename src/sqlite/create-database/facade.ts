@@ -1,15 +1,17 @@
-// The object that a program gets for either form of the database: a replica without commands, and the ways to its SQL.
+// The object that `createDatabase` returns: a replica without commands, and the ways to its SQL.
+
 import type { EmbeddedReplica } from "../../library/for-products/replicas.js";
-import type { Backend } from "../hrana/backend.js";
-import { fetchOf, prismaFetchOf } from "../hrana/fetch.js";
-import { HranaService } from "../hrana/service.js";
-import { applyPrismaMigrations, type Migrator } from "../migrations/prisma-migrations.js";
 import {
   type CheckedListenOptions,
   checkListenOptions,
   type DatabaseListener,
   MOST_ANSWER_BYTES,
-} from "./listen-options.js";
+} from "../../sql/api/listen-options.js";
+import type { Backend } from "../../sql/hrana/backend.js";
+import { fetchOf, prismaFetchOf } from "../../sql/hrana/fetch.js";
+import { HranaService } from "../../sql/hrana/service.js";
+import { applyPrismaMigrations, type Migrator } from "../../sql/migrations/prisma-migrations.js";
+import { checkExclusiveWork } from "../../sql/writers/nesting.js";
 import type { ReplicatedDatabase } from "./replicated-database.js";
 
 /** `Given` is what exclusive work is called with. */
@@ -49,10 +51,7 @@ export function facadeOf<Command, Result, Given extends unknown[]>(
     fetch: fetchOf(service),
     prismaFetch: prismaFetchOf(service),
     async exclusively<T>(work: (...given: Given) => T | PromiseLike<T>) {
-      if (typeof work !== "function")
-        throw new TypeError(
-          "exclusively needs a function that starts the work: exclusively(() => migrate(db, options))",
-        );
+      checkExclusiveWork(work);
       return parts.exclusively(work);
     },
     applyPrismaMigrations: (folder) => applyPrismaMigrations(migrator, folder),

@@ -1,7 +1,7 @@
 // What `createDatabase` returns. Types here name nothing of Node.js, whose types a program may lack.
 import type { EmbeddedReplica, ReplicaEvents } from "../../library/for-products/replicas.js";
-import type { DatabaseFetch } from "../hrana/fetch-type.js";
-import type { DatabaseListener, ListenOptions } from "./listen-options.js";
+import type { DatabaseListener, ListenOptions } from "../../sql/api/listen-options.js";
+import type { DatabaseFetch } from "../../sql/hrana/fetch-type.js";
 
 type OfCommands = "propose" | "proposeAll" | "read" | "watch" | "applied" | "resetTime";
 

@@ -1,0 +1,132 @@
+// The program's side of the border: the replica, as all else in this folder sees it. It takes time only from its clock,
+// so simulators run it as it is.
+import type { Clock } from "../../base/clock.js";
+import { messageOf } from "../../base/thrown.js";
+import { Closed } from "../../library/for-products/errors.js";
+import { type ReplicaStatus, Waiters } from "../../library/for-products/replicas.js";
+import {
+  type ChannelEnd,
+  type ProgramCalls,
+  RemoteControl,
+  type RemoteOptions,
+  ThreadPort,
+} from "../../library/for-products/threads.js";
+import { queueMicrotask } from "../../runtime/timers.js";
+import type { ClockReading, ReplicaCalls } from "../border/calls.js";
+import { ERROR_CLASSES } from "../border/sent-pipeline.js";
+import type { SharedState } from "../border/shared-state.js";
+
+/** Where a replica runs. */
+export interface ReplicaHost {
+  readonly end: ChannelEnd;
+  /** Resolves with the cause if its thread ends before `release`. */
+  readonly died?: Promise<Error>;
+  /** The program's variables, if the thread has a copy that must follow them, because keys for backups are renewed. */
+  environment?(): Readonly<Record<string, string | undefined>>;
+  /** It is called once, when the replica is closed. */
+  release?(): Promise<void>;
+}
+
+export interface RemoteReplicaOptions extends Omit<RemoteOptions, "port" | "onUpdate"> {
+  readonly shared: SharedState;
+  readClock(): ClockReading;
+}
+
+export class RemoteReplica {
+  readonly clock: Clock;
+  readonly shared: SharedState;
+  readonly remote: RemoteControl;
+  readonly port: ThreadPort<ProgramCalls, ReplicaCalls>;
+  /** They are woken by each update, and when the database begins to close. */
+  readonly waiters: Waiters;
+  readonly #host: ReplicaHost;
+  #sentEnvironment = "";
+  #closing: Promise<void> | null = null;
+
+  constructor(options: RemoteReplicaOptions, host: ReplicaHost) {
+    const { clock, shared } = options;
+    this.clock = clock;
+    this.shared = shared;
+    this.#host = host;
+    this.waiters = new Waiters(clock);
+    this.remote = new RemoteControl({ ...options, port: () => this.port, onUpdate: () => this.#onUpdate() });
+    this.port = new ThreadPort(host.end, this.remote.calls, {
+      // The rest of this turn may be spent on rendering a page.
+      defer: queueMicrotask,
+      errorClasses: ERROR_CLASSES,
+      beforeDelivery: () => {
+        // T4: the receipts of updates are deliveries too, so an idle program needs no timer for this.
+        shared.giveSignOfLife();
+        this.port.tell("noteClock", options.readClock());
+      },
+    });
+    void Promise.allSettled([this.remote.started()]);
+    void host.died?.then((error) => this.#onDeath(error));
+  }
+
+  /** False once it is closing or has stopped. */
+  get isOpen(): boolean {
+    return !this.isClosing && this.remote.failure === null && this.shared.read().isOpen;
+  }
+
+  /** Whether `close` has been called. */
+  get isClosing(): boolean {
+    return this.#closing !== null;
+  }
+
+  get leadingBallot(): number {
+    return this.shared.read().leadingBallot;
+  }
+
+  /** T2: the answer to a statement brings no readings if only the slots have moved on. */
+  status(): ReplicaStatus {
+    const { status } = this.remote.readings;
+    const appliedUpTo = Math.max(status.appliedUpTo, this.shared.read().appliedUpTo);
+    return { ...status, appliedUpTo, chosenUpTo: Math.max(status.chosenUpTo, appliedUpTo) };
+  }
+
+  report(text: string, error?: unknown): void {
+    this.remote.report(error === undefined ? { text } : { text, error });
+  }
+
+  close(): Promise<void> {
+    this.#closing ??= this.#close();
+    this.waiters.wake();
+    return this.#closing;
+  }
+
+  closedError(): Closed {
+    const { failure } = this.remote;
+    return new Closed(
+      `replica ${this.status().id} ${failure === null ? "is closed" : `has stopped: ${failure.message}`}`,
+    );
+  }
+
+  async #close(): Promise<void> {
+    try {
+      await this.port.ask("close");
+    } catch (error) {
+      // Otherwise the thread has died, which is reported as a crash.
+      if (this.port.isOpen) throw error;
+    } finally {
+      // Whatever was proposed has had its answer, so the remaining calls have had no effect.
+      this.port.end(this.closedError());
+      await this.#host.release?.();
+    }
+  }
+
+  #onUpdate(): void {
+    this.waiters.wake();
+    const variables = this.#host.environment?.();
+    if (variables === undefined) return;
+    const text = JSON.stringify(variables);
+    if (text !== this.#sentEnvironment) this.port.tell("noteEnvironment", JSON.parse(text));
+    this.#sentEnvironment = text;
+  }
+
+  #onDeath(error: Error): void {
+    const { id } = this.status();
+    const text = `replica ${id} has stopped, because its thread has crashed: ${messageOf(error)}`;
+    this.remote.onThreadDeath({ text, code: "STOPPED", members: [id], error });
+  }
+}

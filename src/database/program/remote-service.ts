@@ -1,0 +1,112 @@
+// A Hrana service in the replica's thread, for clients in the program's.
+import type { CancelSignal } from "../../base/cancel.js";
+import { OutcomeUnknown } from "../../library/for-products/errors.js";
+import { inPieces } from "../../sql/hrana/answer-rows.js";
+import type { Query } from "../../sql/hrana/backend.js";
+import { BadRequest, readPipeline } from "../../sql/hrana/requests.js";
+import { type PipelineResponse, pipelineJson } from "../../sql/hrana/responses.js";
+import {
+  closedRefusal,
+  type HttpAnswer,
+  isPipeline,
+  refusal,
+  textOf,
+  writerFor,
+} from "../../sql/hrana/service.js";
+import { freeChunks } from "../../sql/queries/packed-rows.js";
+import { sqlErrorOf } from "../../sql/queries/replica-errors.js";
+import type { Outcome } from "../../sql/queries/results.js";
+import { SqlError } from "../../sql/queries/sql-error.js";
+import type { HttpCall } from "../border/calls.js";
+import { chunksOfPipeline, decodePipeline } from "../border/sent-pipeline.js";
+import { IN_PLACE_BYTES } from "../engine/connection.js";
+import { headOf } from "../engine/sql-text.js";
+import { NEW_STREAM } from "../engine/stream-values.js";
+import { looksLikeRead, type QuickReads } from "./quick-reads.js";
+import type { RemoteReplica } from "./remote-replica.js";
+
+export class RemoteService {
+  readonly #replica: RemoteReplica;
+  readonly #service: number;
+  readonly #quickReads: QuickReads | undefined;
+
+  /** Without `quickReads`, every request crosses the border. */
+  constructor(replica: RemoteReplica, service: number, quickReads?: QuickReads) {
+    this.#replica = replica;
+    this.#service = service;
+    this.#quickReads = quickReads;
+  }
+
+  /** As `HranaService` says, for a caller that takes large answers in pieces. */
+  async answer(method: string, path: string, body: string, gone?: CancelSignal): Promise<HttpAnswer> {
+    const replica = this.#replica;
+    const read = this.#quickReads !== undefined && isPipeline(method, path) ? singleReadIn(body) : null;
+    const { outcome, attempt } = read === null ? {} : await this.#quickReads!.read(read, NEW_STREAM);
+    if (outcome !== undefined) return answerOfRead(outcome);
+    if (replica.isClosing) return closedRefusal();
+    const call = { service: this.#service, method, path, body, attempt };
+    try {
+      return await replica.remote.abortable(gone, (id) => this.#forward(id, call));
+    } catch (error) {
+      if (replica.port.isOpen) throw error;
+      const onlyReads = read !== null && headOf(read.sql, 1) === "SELECT";
+      if (onlyReads || !(error instanceof OutcomeUnknown)) return closedRefusal();
+      return refusal(500, error.code, sqlErrorOf(error).message);
+    }
+  }
+
+  closeStream(baton: string | null): void {
+    this.#replica.port.tell("closeStream", this.#service, baton);
+  }
+
+  close(): void {
+    this.#replica.port.tell("closeService", this.#service);
+  }
+
+  async #forward(id: number, call: HttpCall): Promise<HttpAnswer> {
+    const { port } = this.#replica;
+    const { status, body, pipeline: sent } = await port.ask("answer", id, call);
+    if (sent === undefined) return { status, body: body! };
+    const pipeline = decodePipeline(sent);
+    if (body !== null) return { status, body, pipeline };
+    const disown = (): void => port.tell("releaseAnswer", id);
+    const free = (): void => {
+      freeChunks(chunksOfPipeline(sent));
+      disown();
+    };
+    return {
+      status,
+      body: "",
+      pipeline,
+      large: { pieces: inPieces(writerFor(call.path)(pipeline)), rows: { disown, free } },
+    };
+  }
+}
+
+/** Null unless the request opens a stream for one read, and closes it. That is how clients send a query. */
+function singleReadIn(body: string): Query | null {
+  if (body.length > 2 * IN_PLACE_BYTES) return null;
+  try {
+    const { baton, requests } = readPipeline(body, false);
+    const [first, last] = requests;
+    if (baton !== null || requests.length !== 2 || first?.type !== "execute" || last?.type !== "close")
+      return null;
+    const { sql } = first.stmt;
+    return typeof sql === "string" && looksLikeRead(sql) ? { ...first.stmt, sql } : null;
+  } catch (error) {
+    // The replica's thread words the refusal.
+    if (error instanceof BadRequest) return null;
+    throw error;
+  }
+}
+
+function answerOfRead(outcome: Outcome): HttpAnswer {
+  const pipeline: PipelineResponse = {
+    baton: null,
+    results: [
+      outcome instanceof SqlError ? outcome : { type: "execute", result: outcome },
+      { type: "close" },
+    ],
+  };
+  return { status: 200, body: textOf(pipelineJson(pipeline)), pipeline };
+}

@@ -1,0 +1,96 @@
+// Starts and ends the threads of replicas. T5: a thread keeps the process alive exactly while it has an open database.
+import { getDefaultResultOrder } from "node:dns";
+import { MessageChannel, Worker } from "node:worker_threads";
+import { deleteLeftoversOf, isClusterWorker } from "../../library/for-products/files.js";
+import { clearTimeout, setTimeout, type Timer } from "../../runtime/timers.js";
+import { IN_MEMORY, type Setup, type StartMessage, type ThreadData } from "../border/setup.js";
+import type { ReplicaHost } from "./remote-replica.js";
+import { REPLICA_SOURCE } from "./replica-source.js";
+
+/** Tests open one database in memory after another, so their thread waits this long for the next. */
+const LINGER_MS = 5000;
+
+/** All databases in memory share it. */
+let threadInMemory: ReplicaThread | undefined;
+
+export function startInThread(setup: Setup): ReplicaHost {
+  if (setup.replica.dataDir !== IN_MEMORY) return new ReplicaThread(0).run(setup);
+  if (!threadInMemory?.isUsable) threadInMemory = new ReplicaThread(LINGER_MS);
+  return threadInMemory.run(setup);
+}
+
+/** The program's loaders and preloaded modules have nothing to do in the thread. */
+function environment(): NodeJS.ProcessEnv {
+  return { ...process.env, NODE_OPTIONS: "" };
+}
+
+class ReplicaThread {
+  readonly #worker: Worker;
+  readonly #lingerMs: number;
+  /** For each open database, the function that tells it of the thread's death. */
+  readonly #tenants = new Set<(cause: Error) => void>();
+  #lingerTimer: Timer | undefined;
+  isUsable = true;
+
+  constructor(lingerMs: number) {
+    const leftovers = new MessageChannel();
+    this.#lingerMs = lingerMs;
+    this.#worker = new Worker(REPLICA_SOURCE, {
+      eval: true,
+      name: "synod-replica",
+      execArgv: [],
+      env: environment(),
+      workerData: {
+        leftovers: leftovers.port2,
+        dnsOrder: getDefaultResultOrder(),
+        isClusterWorker: isClusterWorker(),
+      } satisfies ThreadData,
+      transferList: [leftovers.port2],
+      resourceLimits: { maxYoungGenerationSizeMb: 12 },
+    });
+    deleteLeftoversOf(leftovers.port1);
+    leftovers.port1.unref();
+    let failure: Error | undefined;
+    this.#worker.on("error", (thrown) => {
+      this.isUsable = false;
+      failure ??= thrown;
+    });
+    // Only now are its files and sockets closed, so that the directory can be opened again.
+    this.#worker.on("exit", (status) => {
+      this.isUsable = false;
+      for (const onDeath of this.#tenants)
+        onDeath(failure ?? new Error(`it has exited with status ${status}`));
+    });
+  }
+
+  run(setup: Setup): ReplicaHost {
+    const { port1, port2 } = new MessageChannel();
+    let onDeath: (cause: Error) => void;
+    const died = new Promise<Error>((resolve) => {
+      onDeath = resolve;
+      this.#tenants.add(resolve);
+    });
+    clearTimeout(this.#lingerTimer);
+    this.#worker.ref();
+    this.#worker.postMessage({ setup, port: port2 } satisfies StartMessage, [port2]);
+    const usesStore = setup.replica.backupPlan !== null || setup.replica.restore !== null;
+    return {
+      end: port1,
+      died,
+      ...(usesStore && { environment }),
+      release: async () => {
+        port1.close();
+        this.#tenants.delete(onDeath);
+        if (this.#tenants.size > 0) return;
+        if (this.#lingerMs === 0) return this.#end();
+        this.#worker.unref();
+        this.#lingerTimer = setTimeout(() => void this.#end(), this.#lingerMs).unref();
+      },
+    };
+  }
+
+  async #end(): Promise<void> {
+    this.isUsable = false;
+    await this.#worker.terminate();
+  }
+}

@@ -1,0 +1,60 @@
+// The replica's half of `exclusively`. The work, its result and its error stay in the program's thread, which asks
+// after each run whether there has to be another.
+import { assert } from "../../../base/assert.js";
+import type { Sessions } from "../sessions/sessions.js";
+import type { SharedConnection } from "../sessions/shared-connection.js";
+import type { Services } from "./services.js";
+
+/** It stands for the error that the program has. */
+class WorkFailed extends Error {}
+
+/** Resolves with the number of a run that is to begin, or with null if the outcome of the last one counts. */
+type NextRun = Promise<number | null>;
+
+export class ExclusiveRuns {
+  readonly #sessions: Sessions;
+  readonly #services: Services;
+  #running: { readonly run: number; end(hasSucceeded: boolean): NextRun } | null = null;
+
+  constructor(sessions: Sessions, services: Services) {
+    this.#sessions = sessions;
+    this.#services = services;
+  }
+
+  begin(needsConnection: boolean): NextRun {
+    let onRun: (run: number) => void;
+    const nextRun = (): NextRun =>
+      new Promise((resolve, reject) => {
+        onRun = resolve;
+        whole.then(
+          () => resolve(null),
+          (error: unknown) => (error instanceof WorkFailed ? resolve(null) : reject(error)),
+        );
+      });
+    const work = (connection?: SharedConnection): Promise<void> =>
+      new Promise((resolve, reject) => {
+        const run = this.#services.add(
+          connection && { answer: (...request) => connection.answer(...request) },
+        );
+        const end = (hasSucceeded: boolean): NextRun => {
+          if (hasSucceeded) resolve();
+          else reject(new WorkFailed());
+          return nextRun();
+        };
+        this.#running = { run, end };
+        onRun(run);
+      });
+    const whole = needsConnection
+      ? this.#sessions.exclusively(work)
+      : this.#sessions.writers.exclusively(work);
+    return nextRun();
+  }
+
+  end(run: number, hasSucceeded: boolean): NextRun {
+    const running = this.#running;
+    assert(running?.run === run, "the program ends the run that it was given");
+    this.#running = null;
+    void this.#services.close(run);
+    return running.end(hasSucceeded);
+  }
+}

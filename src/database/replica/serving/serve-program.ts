@@ -1,0 +1,161 @@
+// The replica's side of the border: it answers the calls of the program's thread. It takes time only from the replica,
+// so simulators run it as it is.
+import { assert } from "../../../base/assert.js";
+import { type EmbeddedParts, embed } from "../../../library/for-products/replicas.js";
+import {
+  type ChannelEnd,
+  ControlServer,
+  type ProgramCalls,
+  ThreadPort,
+  type Updates,
+} from "../../../library/for-products/threads.js";
+import { queueMicrotask } from "../../../runtime/timers.js";
+import type { ServiceLimits } from "../../../sql/hrana/service.js";
+import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
+import type { Refreshed, ReplicaCalls } from "../../border/calls.js";
+import type { SharedState } from "../../border/shared-state.js";
+import { type PageReplica, storeOf } from "../pages/machine.js";
+import type { Context } from "../sessions/context.js";
+import { nextChange } from "../sessions/next-change.js";
+import { prismaMigrator } from "../sessions/prisma-migrator.js";
+import type { Sessions } from "../sessions/sessions.js";
+import { ExclusiveRuns } from "./exclusive-runs.js";
+import type { ProgramClock } from "./program-clock.js";
+import { ProgramWatchdog } from "./program-watchdog.js";
+import { Publisher } from "./publisher.js";
+import { ServedConnection } from "./served-connection.js";
+import { Services } from "./services.js";
+
+export interface ServedParts extends EmbeddedParts {
+  readonly replica: PageReplica;
+  readonly sessions: Sessions;
+  readonly shared: SharedState;
+  readonly programClock: ProgramClock;
+  readonly updates: Updates;
+  /** For `database.fetch`. Tests have lower ones. */
+  readonly limits?: ServiceLimits | undefined;
+  readonly onEnvironment?: ReplicaCalls["noteEnvironment"] | undefined;
+  onClosing?(): void;
+}
+
+export type PortToProgram = ThreadPort<ReplicaCalls, ProgramCalls>;
+
+export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram {
+  const { replica, sessions, shared, programClock, updates } = parts;
+  const { context } = sessions;
+  const embedded = embed(replica, parts);
+  const status: typeof embedded.status = () => {
+    const found = embedded.status();
+    return { ...found, alarms: [...found.alarms, ...context.alarms, ...(storeOf(replica)?.alarms ?? [])] };
+  };
+  const control = new ControlServer({ ...embedded, status }, updates, replica.clock);
+  const publisher = new Publisher({ replica, context, shared, programClock, updates });
+  const watchdog = new ProgramWatchdog(replica, context, shared);
+  const services = new Services(sessions, parts.limits);
+  const exclusive = new ExclusiveRuns(sessions, services);
+  const migrator = prismaMigrator(sessions);
+  // The program may be blocked, and clients should find another replica.
+  void replica.crashed.then(() => services.closeListeners());
+  // T2: after a failure, a program looks at the status for the reason.
+  context.onFailure = () => updates.invalidate();
+
+  const calls: ReplicaCalls = {
+    ...control.calls,
+    ...connectionCalls(sessions),
+    noteClock: (reading) => programClock.note(reading),
+    noteEnvironment: (variables) => parts.onEnvironment?.(variables),
+    noteLeaderWork(hasAny) {
+      watchdog.hasLeaderWork = hasAny;
+    },
+    measure() {
+      updates.invalidate();
+      const fileBytes = context.hasState ? context.pages.current.size : null;
+      return {
+        counts: context.observations.counts,
+        fileBytes,
+        archiveAgeMs: parts.backups?.archiveAgeMs?.(),
+      };
+    },
+    async close() {
+      parts.onClosing?.();
+      sessions.writers.releaseLock();
+      try {
+        await control.withReadings(() =>
+          Promise.all([context.threads.close(), embedded.close(), services.closeListeners()]),
+        );
+      } finally {
+        services.releaseAnswers();
+        control.stop();
+      }
+    },
+    catchUp: () =>
+      context.catchUp().catch((error: unknown) => {
+        context.onFailure();
+        throw error;
+      }),
+    refresh: (needsAccess) => refresh(context, needsAccess),
+    nextChange: (id, interest) => control.withSignal(id, (signal) => nextChange(context, interest, signal)),
+    answer: (id, call) => control.withSignal(id, (gone) => services.answer(id, call, gone)),
+    releaseAnswer: (id) => services.releaseAnswer(id),
+    closeStream: (service, baton) => services.closeStream(service, baton),
+    listen: (options) => services.listen(options),
+    openService: (limits, url) => services.openForPort(limits, url),
+    closeService: (service) => services.close(service),
+    beginExclusive: (needsConnection) => control.withReadings(() => exclusive.begin(needsConnection)),
+    endExclusiveRun: (run, hasSucceeded) => control.withReadings(() => exclusive.end(run, hasSucceeded)),
+    migratorRows: migrator.rowsOf,
+    applyMigration: migrator.apply,
+  };
+  const port: PortToProgram = new ThreadPort(end, calls, {
+    defer: queueMicrotask,
+    beforeDelivery(hasAnswer) {
+      publisher.publish();
+      if (hasAnswer) updates.sendIfDue();
+    },
+  });
+  control.start(port);
+  return port;
+}
+
+async function refresh(context: Context, needsAccess: boolean): Promise<Refreshed> {
+  const { pages } = context;
+  try {
+    if (!context.isFresh) await context.catchUp();
+    const { version } = pages.current;
+    return {
+      version,
+      access: needsAccess ? { ...pages.share(), latestTime: pages.latestTime.shared } : null,
+    };
+  } catch (thrown) {
+    const error = sqlErrorOf(thrown);
+    context.noteFailure(error);
+    throw error;
+  }
+}
+
+type ConnectionCalls = Pick<
+  ReplicaCalls,
+  "connect" | "use" | "noteReadBehind" | "setPatience" | "interrupt" | "disconnect"
+>;
+
+function connectionCalls(sessions: Sessions): ConnectionCalls {
+  const connections = new Map<number, ServedConnection>();
+  const served = (id: number): ServedConnection => {
+    const found = connections.get(id);
+    assert(found !== undefined, "the program uses only open connections");
+    return found;
+  };
+  return {
+    connect: (id, values) => void connections.set(id, new ServedConnection(sessions.connect(values))),
+    use: (id, call) => served(id).use(call),
+    noteReadBehind(id) {
+      served(id).isReadBehind = true;
+    },
+    setPatience: (id, ms) => served(id).connection.setPatience(ms),
+    interrupt: (id) => served(id).connection.interrupt(),
+    disconnect(id) {
+      served(id).connection.session.close();
+      connections.delete(id);
+    },
+  };
+}
