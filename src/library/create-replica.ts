@@ -7,8 +7,10 @@ import { type ClusterConfig, defaultConfig } from "../paxos/cluster/genesis.js";
 import type { LeaderOptions } from "../paxos/cluster/roster.js";
 import { Paxos } from "../paxos/paxos.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
+import { idleMs } from "../runtime/timers.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
 import { tlsFromSecrets } from "../transport/tls/shared-secret.js";
+import { reportBlockedLoop } from "./api/blocked-loop.js";
 import { type EmbeddedParts, type EmbeddedReplica, embed, statusWith } from "./api/embed.js";
 import { checkRegistry, fillRegistry, type MetricsRegistry } from "./api/fill-registry.js";
 import type { ReplicaOf } from "./api/named.js";
@@ -212,7 +214,7 @@ export function createReplica<
 export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  return createReplicaWith({ waitsForLock: true }, options);
+  return createReplicaWith({ waitsForLock: true, reportsBlockedLoop: true }, options);
 }
 
 /** `createReplica` with options that programs do not have, such as a simulated platform. */
@@ -242,6 +244,8 @@ interface OwnProgramOptions {
   readonly checksReplay?: boolean;
   /** Waits a while for a predecessor to free the data directory. A server would be refused for its ports anyway. */
   readonly waitsForLock?: boolean;
+  /** Only for a replica that shares its event loop with the user's program, and runs on the real clock. */
+  readonly reportsBlockedLoop?: boolean;
   /** There can be no other replica, so this one need not listen for a leader before it runs itself. */
   readonly leadsAtOnce?: boolean;
   /** Gets what neither a logger nor a listener gets. Default: it becomes a warning of the process. */
@@ -340,6 +344,7 @@ export function startReplica<Command, Result, Query, Answer>(
     platform = NODE_PLATFORM,
     several,
     waitsForLock,
+    reportsBlockedLoop,
     byName,
     backing,
     warn = warnOfFault,
@@ -411,6 +416,7 @@ export function startReplica<Command, Result, Query, Answer>(
     });
   }
   replica.start();
+  if (reportsBlockedLoop) void reportBlockedLoop(replica, idleMs);
   return { replica, measurements, backups, backupLedger };
 }
 

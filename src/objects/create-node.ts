@@ -63,7 +63,7 @@ export function createNode<Module = ObjectTypes>(options: ModuleNodeOptions): Ob
  */
 export function createNode<Types extends ObjectTypes>(options: NodeOptions<Types>): ObjectNode<Types>;
 export function createNode(options: NodeOptions<ObjectTypes> | ModuleNodeOptions): ObjectNode<ObjectTypes> {
-  return startNode({ waitsForLock: true }, options);
+  return startNode({ waitsForLock: true, reportsBlockedLoop: true }, options);
 }
 
 export function startNode<Types extends ObjectTypes>(
@@ -97,7 +97,9 @@ export function startNode<Types extends ObjectTypes>(
       );
     if (options.network)
       throw new TypeError("threads cannot use a network of your own: remove network or threads");
-    return startThreadedNode({ path, cacheSize, search, settings, replica: rest });
+    // No replica runs on the program's event loop.
+    const inThreads = { ...search, reportsBlockedLoop: false };
+    return startThreadedNode({ path, cacheSize, search: inThreads, settings, replica: rest });
   }
   const own = {
     ...search,

@@ -53,6 +53,11 @@ export const TIMER_SOURCE: TimerSource = {
 
 export const performance = { now: (): number => TIMER_SOURCE.now() };
 
+/** How long this thread's event loop has waited for events in all. It stands still on runtimes that do not say. */
+export function idleMs(): number {
+  return nodePerformance.nodeTiming?.idleTime ?? 0;
+}
+
 export function setTimeout(task: Task, ms: number): Timer {
   return TIMER_SOURCE.setTimeout(task, ms);
 }

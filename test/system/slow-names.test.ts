@@ -76,11 +76,13 @@ async function program(place: string, dead: readonly string[]): Promise<string> 
     const { createReplica, jsonMachine } = await import("${pathToFileURL(join(ROOT, "dist/src/index.js"))}");
     const machine = () => jsonMachine({ initial: {}, commands: { echo: (_state, text) => text }, queries: {} });
     const at = (i) => ({ machine, dataDir: "${join(folder, place)}" + i, listen: "127.0.0.1:" + (${port} + i) });
-    const first = createReplica({ ...at(0), id: 1, members: { 1: "first.test:${port}" } });
+    // A busy machine can hold up the event loop.
+    const print = ({ code, text }) => code === "EVENT_LOOP_BLOCKED" || console.log(text);
+    const first = createReplica({ ...at(0), id: 1, members: { 1: "first.test:${port}" } }).on("fault", print);
     await first.ready();
     await first.addMember({ address: "second.test:${port + 1}" });
     const join = ${JSON.stringify([...dead.map((name) => `${name}:${port}`), `first.test:${port}`])};
-    const second = createReplica({ ...at(1), join, address: "second.test:${port + 1}" });
+    const second = createReplica({ ...at(1), join, address: "second.test:${port + 1}" }).on("fault", print);
     await second.ready();
     console.log(await second.commands.echo("joined"));
     await Promise.all([first.close(), second.close()]);`;

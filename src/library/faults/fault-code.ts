@@ -22,6 +22,8 @@ export type FaultCode =
   | "CLOCK"
   /** The time that commands get is far ahead of the clocks. */
   | "TIME_AHEAD"
+  /** The event loop that this replica shares with the program was blocked for long enough to cost an election. */
+  | "EVENT_LOOP_BLOCKED"
   /** The replicas execute commands with different software, such as two versions of SQLite. */
   | "ENGINES_DIFFER"
   /** Log records or a snapshot from another replica are damaged. */

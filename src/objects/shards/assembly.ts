@@ -99,7 +99,7 @@ export function startHost(
   ports: Pick<HostOptions, "hub" | "cluster" | "stopwatch">,
   index: number,
 ): Host {
-  const { platform: _platform, waitsForLock: _, ...search } = own;
+  const { platform: _platform, waitsForLock: _waits, reportsBlockedLoop: _reports, ...search } = own;
   const hosts = simulated?.hosts ?? (settings.threads || 1);
   return new Host(index, hosts, { ...timing, ...ports, folders, program, dataDir, search });
 }
