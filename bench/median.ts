@@ -1,4 +1,4 @@
-// The median, which is how all results here are reported.
+// The median, which is how most results here are reported.
 
 export function median(sample: readonly number[]): number {
   const sorted = [...sample].sort((a, b) => a - b);

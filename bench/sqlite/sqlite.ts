@@ -16,6 +16,7 @@ import { benchDatabase } from "./database.js";
 import { benchLargeDatabase } from "./large.js";
 import type { Measured, Requests } from "./member.js";
 import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
+import { benchBusyApplication } from "./zones/busy.js";
 import { benchZones } from "./zones/zones.js";
 
 const COUNTS = [1, 100, 1000];
@@ -44,6 +45,7 @@ export async function benchSqlite(args: string[]): Promise<number> {
   const { part } = values;
   const parts: Record<string, () => Promise<void>> = {
     commands: () => benchCommands(ms, megabytes),
+    application: () => benchBusyApplication(ms),
     database: () => benchDatabase(ms),
     large: () => benchLargeDatabase(megabytes ?? 1000),
     archive: () => benchArchive(ms),

@@ -6,7 +6,8 @@ import { clientOn, type Executor } from "../libsql-client.js";
 import { PRIMARY } from "./places.js";
 
 /** Parameters are written as `$1`, which both understand. */
-export type Query = (sql: string, ...args: number[]) => Promise<unknown>;
+export type Statement = [sql: string, ...args: number[]];
+type Query = (...statement: Statement) => Promise<unknown>;
 
 export interface Store {
   /** The type of a primary key that counts up. */
@@ -14,14 +15,34 @@ export interface Store {
   readonly query: Query;
   /** Afterwards, queries see all that was committed before. */
   beginRequest(): Promise<void>;
-  transact(work: (query: Query) => Promise<void>): Promise<void>;
+  /** Sends each statement when the one before has been answered, as code that looks at the answers must. */
+  transact(statements: readonly Statement[]): Promise<void>;
+  /** The process in the zone of the leader or primary, and a number that changes with every election. */
+  leadership(): Promise<{ leader: number; ballot: number }>;
 }
 
-/** `distance` is added to the ports in other zones. */
-export async function synodStore(packages: string, port: number, distance: number): Promise<Store> {
+interface Site {
+  readonly packages: string;
+  readonly port: number;
+  /** Added to the ports in other zones. */
+  readonly distance: number;
+}
+
+/** The busy application is measured on each of these, under its name. */
+export const STORES = {
+  PostgreSQL: postgresStore,
+  Synod: (site: Site): Promise<Store> => synodStore(site, {}),
+  "Synod with `maxAgeMs` and `catchUp`": (site: Site): Promise<Store> => synodStore(site, { maxAgeMs: 1000 }),
+};
+export type StoreName = keyof typeof STORES;
+
+async function synodStore(
+  { packages, port, distance }: Site,
+  options: { maxAgeMs?: number },
+): Promise<Store> {
   const place = ownPlace();
   const members = Object.fromEntries(IDS.map((id) => [id, `127.0.0.1:${port + id + distance}`]));
-  const database = openDatabase({ ...place, members, listen: place.members[place.id], maxAgeMs: 1000 });
+  const database = openDatabase({ ...place, members, listen: place.members[place.id], ...options });
   await database.ready();
   const client = clientOn(packages, database.fetch);
   const queryOn =
@@ -31,17 +52,25 @@ export async function synodStore(packages: string, port: number, distance: numbe
   return {
     serial: "INTEGER",
     query: queryOn(client),
-    beginRequest: () => database.catchUp(),
-    async transact(work) {
+    async beginRequest() {
+      if (options.maxAgeMs !== undefined) await database.catchUp();
+    },
+    async transact(statements) {
       const transaction = await client.transaction("write");
-      await work(queryOn(transaction));
+      for (const statement of statements) await queryOn(transaction)(...statement);
       await transaction.commit();
+    },
+    async leadership() {
+      // A replica that was blocked may not have heard of the last election yet.
+      await database.catchUp();
+      const { leader, ballot } = database.status();
+      return { leader, ballot };
     },
   };
 }
 
 /** The primary is in the zone of the first process. */
-export async function postgresStore(packages: string, port: number, distance: number): Promise<Store> {
+async function postgresStore({ packages, port, distance }: Site): Promise<Store> {
   const { Pool } = createRequire(`${packages}/`)("pg");
   const primary = port + PRIMARY + (ownPlace().id === 1 ? 0 : distance);
   const pool = new Pool({
@@ -52,12 +81,13 @@ export async function postgresStore(packages: string, port: number, distance: nu
     serial: "SERIAL",
     query: (sql, ...args) => pool.query(sql, args),
     async beginRequest() {},
-    async transact(work) {
+    async transact(statements) {
       const connection = await pool.connect();
       await connection.query("BEGIN");
-      await work((sql, ...args) => connection.query(sql, args));
+      for (const [sql, ...args] of statements) await connection.query(sql, args);
       await connection.query("COMMIT");
       connection.release();
     },
+    leadership: async () => ({ leader: 1, ballot: 0 }),
   };
 }

@@ -1,23 +1,18 @@
 // One application in three processes, on `openDatabase` and on PostgreSQL with a synchronous standby: first in three
 // zones, and then in one.
-import { join } from "node:path";
 import { inTime } from "../../../src/base/wait.js";
 import { NodeClock } from "../../../src/library/node/node-clock.js";
-import { ormPackages } from "../../../test/orms/packages.js";
-import { ROOT } from "../../../test/support/checkout.js";
-import { freePorts } from "../../../test/support/free-port.js";
-import { buildGoProgram } from "../../../test/support/go-programs.js";
-import { IDS, MemberProcesses } from "../../../test/support/member-processes.js";
-import { start, stopAll } from "../../../test/support/process.js";
+import { IDS } from "../../../test/support/member-processes.js";
+import { stopAll } from "../../../test/support/process.js";
 import { amount, markdownTable, ratio } from "../../markdown.js";
+import { mean } from "../../mean.js";
 import { median } from "../../median.js";
-import type { Requests, Work } from "./application.js";
-import { FROM_AFAR, PRIMARY, STANDBYS } from "./places.js";
+import type { Work } from "./application.js";
+import { FROM_AFAR } from "./places.js";
 import { startPostgres } from "./postgres.js";
+import { type Application, DELAY, startApplication, startZones } from "./setup.js";
+import type { StoreName } from "./stores.js";
 
-type Application = MemberProcesses<Requests>;
-
-const DELAY = "500us";
 const ROUNDS = 3;
 const WARM_UP_MS = 8000;
 /** A system that has not ended its round so long after its time has a rate of 0 in it. */
@@ -34,16 +29,13 @@ const ROWS: readonly (readonly [name: string, work: Work, callers: number])[] = 
 ];
 
 export async function benchZones(ms: number): Promise<void> {
-  const proxy = buildGoProgram(".", "delay", join(ROOT, "bench/sqlite/zones/delay"));
-  const reached = [...IDS, PRIMARY];
   for (const distance of [FROM_AFAR, 0]) {
-    const port = await freePorts([...reached, ...STANDBYS, ...reached.map((place) => place + FROM_AFAR)]);
-    const pairs = reached.flatMap((place) => [port + place + FROM_AFAR, port + place]);
     try {
-      await start(proxy, [DELAY, ...pairs.map(String)]).line("ready");
+      const port = await startZones();
       const stopPostgres = await startPostgres(port, distance);
       console.log(distance === 0 ? "\nin one zone:" : `\nin three zones, ${DELAY} apart:`);
-      await compare(await started("Synod", port, distance), await started("PostgreSQL", port, distance), ms);
+      const synod = await started("Synod with `maxAgeMs` and `catchUp`", port, distance);
+      await compare(synod, await started("PostgreSQL", port, distance), ms);
       await stopPostgres();
     } finally {
       await stopAll();
@@ -51,17 +43,8 @@ export async function benchZones(ms: number): Promise<void> {
   }
 }
 
-async function started(system: string, port: number, distance: number): Promise<Application> {
-  const program = new URL("./application.js", import.meta.url);
-  const application: Application = new MemberProcesses(
-    program,
-    port,
-    await ormPackages(),
-    system,
-    String(distance),
-  );
-  await Promise.all(IDS.map((id) => application.start(id)));
-  await application.ask(1, "create");
+async function started(store: StoreName, port: number, distance: number): Promise<Application> {
+  const application = await startApplication(store, port, distance);
   await measure(application, "mix", 10, WARM_UP_MS);
   return application;
 }
@@ -76,10 +59,9 @@ async function measure(application: Application, work: Work, callers: number, ms
   const loads = Promise.all(IDS.map((id) => application.ask(id, "load", work, callers, ms)));
   const times = await inTime(new NodeClock(), ms + OVERTIME_MS, loads);
   if (!Array.isArray(times)) return { rate: 0, p99: OVERTIME_MS };
-  const meanOf = (numbers: number[]): number => numbers.reduce((sum, each) => sum + each) / numbers.length;
   const sorted = times.flat().sort((a, b) => a - b);
   return {
-    rate: (1000 * IDS.length * callers) / meanOf(times.map(meanOf)),
+    rate: (1000 * IDS.length * callers) / mean(times.map(mean)),
     p99: sorted[Math.floor(0.99 * sorted.length)]!,
   };
 }
