@@ -31,5 +31,9 @@ async function scriptOf(source, thread) {
     footer: { js: `//# sourceURL=synod-${thread}-thread.js` },
     write: false,
   });
-  return outputFiles[0].text;
+  // For one wide character in a comment, V8 would take two bytes for each of the others.
+  return outputFiles[0].text.replace(
+    /[\u0080-\uffff]/g,
+    (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`,
+  );
 }

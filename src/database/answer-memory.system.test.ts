@@ -1,4 +1,5 @@
 // The budget that all answers share. test/system/cli/sql-memory.test.ts measures a real process.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.js";
@@ -6,7 +7,7 @@ import { mockTimers } from "../../test/support/mock-timers.js";
 import { until } from "../../test/support/until.js";
 import { numbers, onCluster, TIMEOUTS } from "./cluster-for-tests.js";
 import { MemoryBudget } from "./engine/memory-budget.js";
-import { openDatabase } from "./index.js";
+import { openServedDatabase } from "./open-database.js";
 import { processBudget } from "./program/node-program.js";
 import { plainQuery } from "./tasks/runner.js";
 
@@ -53,6 +54,7 @@ test("while others have the memory, a large read waits, small calls and writers 
       releaseRest();
       assert.deepEqual(await client.rows("SELECT a FROM t"), [[1n]]);
       await Promise.all([client.rows(LARGE), client.rows(LARGE), cluster.sleep(3000).then(release)]);
+      await cluster.sleep(1);
       assert.equal(memory.usedBytes, 0);
     },
     { memory },
@@ -76,7 +78,7 @@ test("what SQLite takes for a read counts too, a write may take more, and refusa
 });
 
 test("a client that stalls loses its answer only while memory is scarce", async (t) => {
-  const database = openDatabase({ dataDir: ":memory:" });
+  const database = openServedDatabase({ dataDir: ":memory:" });
   t.after(() => database.close());
   await database.ready();
   const authToken = "a".repeat(16);
@@ -94,7 +96,7 @@ test("a client that stalls loses its answer only while memory is scarce", async 
       return isDone();
     });
 
-  const scarcity = t.mock.getter(memory, "isScarce", (): boolean => false).mock;
+  const scarcity = t.mock.getter(MemoryBudget.prototype, "isScarce", (): boolean => false).mock;
   const patient = await ask();
   const looks = scarcity.callCount();
   await ticking(() => scarcity.callCount() > looks);

@@ -1,4 +1,5 @@
 // The room that a replica needs to copy another's state.
+
 import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,6 +9,7 @@ import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { until } from "../../test/support/until.js";
 import { numbers, onCluster } from "./cluster-for-tests.js";
 import { openDatabase } from "./index.js";
+import { openServedDatabase } from "./open-database.js";
 import { PageStore } from "./replica/pages/store.js";
 
 const ROWS = 30;
@@ -42,7 +44,8 @@ test("an alarm says beforehand that this room is missing, unless a passing copy 
   const members = { 1: `127.0.0.1:${await freePort()}`, 2: `127.0.0.1:${await freePort()}` };
   t.after(() => Promise.all([one.close(), other.close()]));
   const dataDir = scratchFolder();
-  const one = openDatabase({ id: 1, members, dataDir }).on("fault", () => {});
+  // The mock reaches only a replica in this thread.
+  const one = openServedDatabase({ id: 1, members, dataDir }).on("fault", () => {});
   const other = openDatabase({ id: 2, members, dataDir: scratchFolder() }).on("fault", () => {});
   await one.ready();
   const isRaised = (): boolean => /no room for another copy .* keep .* free/.test(one.status().alarms.join());

@@ -52,6 +52,7 @@ export function runReplica(
     ...(isLone && { network: NO_NETWORK, tcp: null }),
     own: {
       ...own,
+      reportsBlockedLoop: checked.network !== null,
       platform: { ...platformCheckingMembers(setup), clock },
       warn: (text) => updates.warn(text),
     },

@@ -60,7 +60,7 @@ export function createDatabase(options: DatabaseOptions): ReplicatedDatabase {
   };
   const machine = databaseMachine(driver, (fault): void => started.replica.report(fault));
   const started = startReplica(
-    checkReplica({ waitsForLock: true, checksReplay: true }, { ...rest, machine }),
+    checkReplica({ waitsForLock: true, checksReplay: true, reportsBlockedLoop: true }, { ...rest, machine }),
   );
   const replica = embed(started.replica, started);
   const sessions = sessionsOf(started.replica, timeouts);

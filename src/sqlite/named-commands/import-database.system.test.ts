@@ -38,7 +38,7 @@ async function clusterOf(t: TestContext, ids: readonly number[] = [1]) {
   const start = (id: number, more: Partial<ReplicaOptions<AnySql>>, migrations = [ORDERS]) => {
     const dataDir = join(folder, `${id}`);
     const replica = createReplica({ id, members, dataDir, machine: () => anySql(migrations), ...more });
-    replica.on("fault", ({ text }) => faults.push(text));
+    replica.on("fault", ({ code, text }) => code !== "EVENT_LOOP_BLOCKED" && faults.push(text));
     t.after(() => replica.close());
     return replica;
   };
