@@ -18,7 +18,7 @@ export async function embedEngine(source) {
   return [BINARY];
 }
 
-/** It is not minified, and has a name, so that stack traces can be read. */
+/** It has a name, and its functions keep theirs, so that stack traces can be read. */
 async function scriptOf(source, thread) {
   const { outputFiles } = await build({
     absWorkingDir: resolve(source),
@@ -29,6 +29,8 @@ async function scriptOf(source, thread) {
     target: "node20.19",
     logLevel: "warning",
     footer: { js: `//# sourceURL=synod-${thread}-thread.js` },
+    minifyWhitespace: true,
+    lineLimit: 200,
     write: false,
   });
   // For one wide character in a comment, V8 would take two bytes for each of the others.

@@ -8,13 +8,13 @@ export type { MetricsRegistry } from "./library/api/fill-registry.js";
 export type { Leadership, LeaderWork } from "./library/api/lead.js";
 export type { Methods, NamedReplica, ReplicaOf } from "./library/api/named.js";
 export type { WatchOptions } from "./library/api/watch.js";
-export {
-  type BackupOptions,
-  type CreateReplicaOptions,
-  createReplica,
-  type DiscoverOptions,
-  type ReplicaOptions,
-} from "./library/create-replica.js";
+export type {
+  BackupOptions,
+  CreateReplicaOptions,
+  DiscoverOptions,
+  ReplicaOptions,
+} from "./library/check-replica.js";
+export { createReplica } from "./library/create-replica.js";
 export type { FaultCode } from "./library/faults/fault-code.js";
 export { type ContractCase, type ContractSubject, machineContract } from "./library/machine/contract.js";
 export { type JsonMachineOptions, jsonMachine } from "./library/machine/json-machine.js";

@@ -1,7 +1,9 @@
 // `openDatabase`: a replica whose log has the pages that SQLite has changed, and which libSQL's clients can talk to.
+
 import { checkKnown } from "../base/known-options.js";
-import { firstReadings, NODE_PLATFORM } from "../library/for-products/replicas.js";
-import { providersIn, queueChannel } from "../library/for-products/threads.js";
+import { NodeClock } from "../library/for-products/files.js";
+import { firstReadings, providersIn, queueChannel } from "../library/for-products/threads.js";
+import { setImmediate } from "../runtime/timers.js";
 import { attachFile } from "./blocks/sharing/attached-file.js";
 import { PAGE_SIZES } from "./blocks/sizes.js";
 import { IN_MEMORY, type Setup, type SqlOptions } from "./border/setup.js";
@@ -17,7 +19,6 @@ import { checkReplicaOptions, OPTIONS, type OptionsOfReplica, splitOptions } fro
 import { ProgramSide } from "./program/program-side.js";
 import { RemoteReplica, type ReplicaHost } from "./program/remote-replica.js";
 import { startInThread } from "./program/replica-thread.js";
-import { runReplica } from "./replica/run-replica.js";
 import { NODE_HOST } from "./tasks/node-host.js";
 import { slowLogOf } from "./tasks/observations.js";
 
@@ -47,9 +48,14 @@ export function openServedDatabase(options: DatabaseOptions): ReplicatedDatabase
 }
 
 function startInThisThread(setup: Setup): ReplicaHost {
-  const [programEnd, replicaEnd] = queueChannel((receive) => NODE_PLATFORM.clock.soon(receive));
-  runReplica(setup, replicaEnd, null);
-  return { end: programEnd };
+  const [programEnd, replicaEnd] = queueChannel((receive) => setImmediate(receive));
+  const died = new Promise<Error>((onDeath) => {
+    // Most programs never need the replica's code in this thread.
+    import("./replica/run-replica.js")
+      .then(({ runReplica }) => runReplica(setup, replicaEnd, null))
+      .catch(onDeath);
+  });
+  return { end: programEnd, died };
 }
 
 function start(
@@ -60,7 +66,7 @@ function start(
   const checked = checkReplicaOptions(options);
   const { logger, metrics } = options;
   const shared = new SharedState();
-  const memory = processBudget();
+  const memory = processBudget().newPart();
   const module = sqliteModule();
   const host = startHost({
     ...checked,
@@ -71,9 +77,10 @@ function start(
     words: shared.words,
     budget: memory.shared,
   });
+  void host.died?.then(() => memory.forfeit());
   const readings = firstReadings(checked.replica);
   const replica = new RemoteReplica(
-    { clock: NODE_PLATFORM.clock, readClock, shared, readings, logger, providers: providersIn(options) },
+    { clock: new NodeClock(), readClock, shared, readings, logger, providers: providersIn(options) },
     host,
   );
   const program = new ProgramSide(replica, {

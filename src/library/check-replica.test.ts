@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
-import { checkReplica, createReplica, firstReadings } from "./create-replica.js";
+import { checkReplica, firstReadings } from "./check-replica.js";
+import { createReplica } from "./create-replica.js";
 import { jsonMachine } from "./machine/json-machine.js";
 import type { Platform } from "./node/platform.js";
 

@@ -83,7 +83,7 @@ export const LAYOUT: Layout = {
     "src/sql": words("api hrana writers migrations queries files text"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words(
-      "for-products threads rewind.ts create-replica.ts api node replica wal wire faults machine",
+      "for-products threads rewind.ts create-replica.ts check-replica.ts api node replica wal wire faults machine",
     ),
     "src/library/node": words(
       "rewind backup s3 directory network cluster-mode.ts node-clock.ts random-hex.ts",

@@ -1,7 +1,7 @@
 // A machine of the simulated server's world that runs a node in place of a member. Its log is on the simulated disk.
 
 import { sleep } from "../../src/base/wait.js";
-import type { OwnOptions } from "../../src/library/create-replica.js";
+import type { OwnOptions } from "../../src/library/check-replica.js";
 import type { Platform } from "../../src/library/node/platform.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";

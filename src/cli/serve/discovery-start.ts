@@ -1,7 +1,7 @@
 // Completes the settings of a member that uses discovery with what differs between members: its name and addresses.
 import { hostname } from "node:os";
 import { type HostPort, hostPortText, parseHostPort } from "../../base/host-port.js";
-import type { DiscoverOptions } from "../../library/create-replica.js";
+import type { DiscoverOptions } from "../../library/check-replica.js";
 import { MAX_CLUSTER_SIZE } from "../../library/node/discover-options.js";
 import { advertisedAddress, listenAddressFor } from "../../library/node/discovery-ports.js";
 import { Unavailable } from "../../library/replica/calls/errors.js";

@@ -1,7 +1,7 @@
 // Turns settings into a plan: all members with their replica ids and addresses. Only reads the settings, so an error in
 // them changes nothing on disk.
 
-import type { DiscoverOptions } from "../../library/create-replica.js";
+import type { DiscoverOptions } from "../../library/check-replica.js";
 import type { BackupPlan } from "../../library/node/backup/plan.js";
 import { type GivenQuorums, quorumsRefusal } from "../../library/node/quorum-options.js";
 import type { GivenSettings } from "../../library/wal/identity.js";

@@ -2,7 +2,7 @@
 
 import type { Logger } from "pino";
 import { type HostPort, hostPortText } from "../../base/host-port.js";
-import type { OwnOptions } from "../../library/create-replica.js";
+import type { OwnOptions } from "../../library/check-replica.js";
 import { NODE_PLATFORM } from "../../library/node/platform.js";
 import { FaultLog } from "../../library/replica/reception.js";
 import { backupDirectory } from "../../server/backup/backup-directory.js";

@@ -1,5 +1,5 @@
 // What the program's thread can ask of the replica's. All of it is plain data. The replica's thread only answers, apart
-// from `ProgramCalls`, so a program that is blocked has nothing pile up (T1).
+// from `ProgramCalls`, so a program that is blocked has nothing pile up (B1).
 import type { ControlCalls, SentError, WithBuffers } from "../../library/for-products/threads.js";
 import type { CheckedListenOptions } from "../../sql/api/listen-options.js";
 import type { Query } from "../../sql/hrana/backend.js";
@@ -46,6 +46,8 @@ export interface HttpCall {
   readonly method: string;
   readonly path: string;
   readonly body: string;
+  /** Its signal was aborted before it was sent. */
+  readonly isGone: boolean;
   readonly attempt: QuickAttempt | undefined;
 }
 
@@ -53,6 +55,7 @@ export interface SentAnswer extends WithBuffers {
   readonly status: number;
   /** It is null for a large answer, whose rows count towards the budget until `releaseAnswer`. */
   readonly body: string | null;
+  readonly baton: string | null;
   /** Only if the answer is large, or has an error. */
   readonly pipeline?: SentPipeline;
 }

@@ -42,6 +42,7 @@ export interface Setup {
 
 /** The `workerData` of a replica's thread, with what it does not inherit from the program's. */
 export interface ThreadData {
+  readonly source: string;
   readonly leftovers: MessagePort;
   readonly dnsOrder: "ipv4first" | "ipv6first" | "verbatim";
   readonly isClusterWorker: boolean;

@@ -1,5 +1,5 @@
 // What the two threads learn of each other without a message: the replica's state, and the program's signs of life.
-// The state has two slots, of which one is read while the other is written, so neither thread ever waits (T1).
+// The state has two slots, of which one is read while the other is written, so neither thread ever waits (B1).
 import { type Snapshot, stateIdOf } from "../blocks/blocks.js";
 
 /** Times are on the program's monotonic clock. */
@@ -55,7 +55,7 @@ export class SharedState {
     this.words = words;
   }
 
-  /** It changes as long as the program's thread does not hang (T4). */
+  /** It changes as long as the program's thread does not hang (B4). */
   get signsOfLife(): number {
     return Atomics.load(this.words, Word.signsOfLife);
   }

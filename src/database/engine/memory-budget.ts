@@ -21,6 +21,22 @@ function newCounter(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(4));
 }
 
+/** What the whole process has, and the part of that which one database has. */
+interface Tally {
+  readonly total: Int32Array;
+  readonly part: Int32Array;
+}
+
+function newTally(total = newCounter()): Tally {
+  return { total, part: newCounter() };
+}
+
+/** Returns the new total. */
+function add({ total, part }: Tally, units: number): number {
+  Atomics.add(part, 0, units);
+  return Atomics.add(total, 0, units) + units;
+}
+
 function unitsOf(bytes: number): number {
   return Math.ceil(bytes / UNIT);
 }
@@ -33,22 +49,33 @@ function limitFor(need: Need, totalBytes: number): number {
 /** All replicas' threads have a `MemoryBudget` on the same counters. */
 export interface SharedBudget {
   readonly totalBytes: number;
-  readonly used: Int32Array;
+  readonly used: Tally;
   /** The sum of what the accounts have set aside. It is real memory, so it is kept within `totalBytes`. */
-  readonly aside: Int32Array;
+  readonly aside: Tally;
 }
 
 export class MemoryBudget implements AnswerMemory {
   readonly totalBytes: number;
   readonly shared: SharedBudget;
 
-  constructor(totalBytes: number, { used, aside } = { used: newCounter(), aside: newCounter() }) {
+  constructor(totalBytes: number, { used, aside } = { used: newTally(), aside: newTally() }) {
     this.totalBytes = totalBytes;
     this.shared = { totalBytes, used, aside };
   }
 
+  /** The same budget, for a database whose use of it is also counted by itself. */
+  newPart(): MemoryBudget {
+    const { used, aside } = this.shared;
+    return new MemoryBudget(this.totalBytes, { used: newTally(used.total), aside: newTally(aside.total) });
+  }
+
+  /** Gives back all that this part has, because the threads that should do so have died. */
+  forfeit(): void {
+    for (const tally of [this.shared.used, this.shared.aside]) add(tally, -Atomics.load(tally.part, 0));
+  }
+
   get usedBytes(): number {
-    return UNIT * Atomics.load(this.shared.used, 0);
+    return UNIT * Atomics.load(this.shared.used.total, 0);
   }
 
   get isScarce(): boolean {
@@ -56,8 +83,8 @@ export class MemoryBudget implements AnswerMemory {
   }
 
   hold(bytes: number): () => void {
-    Atomics.add(this.shared.used, 0, unitsOf(bytes));
-    return () => void Atomics.sub(this.shared.used, 0, unitsOf(bytes));
+    add(this.shared.used, unitsOf(bytes));
+    return () => void add(this.shared.used, -unitsOf(bytes));
   }
 
   openAccount(): MemoryAccount {
@@ -71,23 +98,23 @@ export class MemoryBudget implements AnswerMemory {
 
   /** For a worker that stays without work: what SQLite has grown by no longer keeps answers waiting. */
   setAside(account: MemoryAccount): void {
-    const room = Math.max(0, this.totalBytes - UNIT * Atomics.load(this.shared.aside, 0));
+    const room = Math.max(0, this.totalBytes - UNIT * Atomics.load(this.shared.aside.total, 0));
     const units = Math.floor(Math.min(account.bytes, room) / UNIT);
-    Atomics.add(this.shared.aside, 0, units);
+    add(this.shared.aside, units);
     Atomics.add(account.shared.aside, 0, units);
     account.giveBack(UNIT * units);
   }
 
   /** Call this once, when its worker has ended. */
   closeAccount(account: MemoryAccount): void {
-    Atomics.sub(this.shared.aside, 0, unitsOf(account.asideBytes));
+    add(this.shared.aside, -unitsOf(account.asideBytes));
     account.giveBack(account.bytes);
   }
 }
 
 export interface SharedAccount {
   readonly totalBytes: number;
-  readonly used: Int32Array;
+  readonly used: Tally;
   readonly own: Int32Array;
   readonly aside: Int32Array;
 }
@@ -119,7 +146,7 @@ export class MemoryAccount {
       );
     const units = unitsOf(bytes);
     Atomics.add(own, 0, units);
-    if (UNIT * (Atomics.add(used, 0, units) + units) <= limit) return null;
+    if (UNIT * add(used, units) <= limit) return null;
     this.giveBack(bytes);
     return busy(MEMORY_IS_TAKEN);
   }
@@ -127,6 +154,6 @@ export class MemoryAccount {
   giveBack(bytes: number): void {
     const units = unitsOf(bytes);
     Atomics.sub(this.shared.own, 0, units);
-    Atomics.sub(this.shared.used, 0, units);
+    add(this.shared.used, -units);
   }
 }

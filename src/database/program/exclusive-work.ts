@@ -55,12 +55,12 @@ export class ExclusiveWork {
   }
 
   async #end(run: number, hasSucceeded: boolean): Promise<number | null> {
-    const { port, remote } = this.#replica;
+    const { port } = this.#replica;
     try {
       return await port.ask("endExclusiveRun", run, hasSucceeded);
     } catch (error) {
-      // Work that has outlasted an orderly close has been told what became of its statements.
-      if (port.isOpen || (hasSucceeded && remote.failure !== null)) throw error;
+      // Work that has outlasted the replica has been told what became of its statements.
+      if (hasSucceeded ? port.isOpen : this.#replica.takesCalls) throw error;
       return null;
     }
   }

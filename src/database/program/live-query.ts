@@ -1,7 +1,7 @@
 // `watch`: calls a function again whenever a commit may have changed what it reads.
 // Rule: a needless run is allowed, and a missing one is not. So the version is noted before the function begins.
 import { type CancelSignal, interruptible } from "../../base/cancel.js";
-import { pause } from "../../library/for-products/replicas.js";
+import { pause } from "../../library/for-products/threads.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
 import type { Interest } from "../border/calls.js";
 import type { RemoteReplica } from "./remote-replica.js";

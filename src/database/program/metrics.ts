@@ -8,7 +8,7 @@ import {
 } from "../../base/scraped-metric.js";
 import { inTime } from "../../base/wait.js";
 import type { MetricsRegistry } from "../../library/for-products/replicas.js";
-import { fillRegistry } from "../../library/for-products/replicas.js";
+import { fillRegistry } from "../../library/for-products/threads.js";
 import type { SqlMeasurements } from "../border/calls.js";
 import { Observations, type SqlCounts, sumOfCounts } from "../tasks/observations.js";
 import type { ProgramSide } from "./program-side.js";

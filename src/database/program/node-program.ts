@@ -1,6 +1,8 @@
 // What the program's side of a database gets from Node.js.
+
 import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
+import { runInNewContext } from "node:vm";
 import { performance } from "../../runtime/timers.js";
 import type { ClockReading } from "../border/calls.js";
 import { MemoryBudget } from "../engine/memory-budget.js";
@@ -9,7 +11,8 @@ import { MemoryBudget } from "../engine/memory-budget.js";
 const BUILT_IN_NOW = /^function now\(\) \{\s*\[native code\]/;
 
 let budget: MemoryBudget | undefined;
-let realNow: unknown;
+let builtInNow: unknown;
+let realNow: (() => number) | undefined;
 
 /** For all databases of this process. A small heap says that memory is short, also where no container does. */
 export function processBudget(): MemoryBudget {
@@ -20,7 +23,16 @@ export function processBudget(): MemoryBudget {
 
 /** Each thread has a `Date` of its own, but SQL's 'now' must follow the one that a test has faked. */
 export function readClock(): ClockReading {
-  if (Date.now !== realNow && BUILT_IN_NOW.test(Function.prototype.toString.call(Date.now)))
-    realNow = Date.now;
-  return { now: performance.now(), fakedWallNow: Date.now === realNow ? null : Number(Date.now()) };
+  return { now: performance.now(), fakedWallNow: fakedWallNow() };
+}
+
+function fakedWallNow(): number | null {
+  if (Date.now !== builtInNow && BUILT_IN_NOW.test(Function.prototype.toString.call(Date.now)))
+    builtInNow = Date.now;
+  if (Date.now === builtInNow) return null;
+  // Frameworks wrap the function without changing its result. Another context has one that nobody has touched.
+  realNow ??= runInNewContext("Date.now") as () => number;
+  const before = realNow();
+  const shown = Number(Date.now());
+  return shown >= before && shown <= realNow() ? null : shown;
 }

@@ -1,8 +1,14 @@
 // Checks the options of `openDatabase` in the program's thread, so that a mistake throws a `TypeError` at once.
+import { resolve } from "node:path";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { shown } from "../../library/for-products/files.js";
-import { checkReplica, REPLICA_OPTIONS } from "../../library/for-products/replicas.js";
-import { providersIn, sendable, withProviders } from "../../library/for-products/threads.js";
+import {
+  checkReplica,
+  providersIn,
+  REPLICA_OPTIONS,
+  sendable,
+  withProviders,
+} from "../../library/for-products/threads.js";
 import { wholeNumber } from "../../sql/api/listen-options.js";
 import { IN_MEMORY, NO_ADDRESS, type Setup, type SqlOptions } from "../border/setup.js";
 import type { DatabaseOptions } from "./api.js";
@@ -79,6 +85,8 @@ export function checkReplicaOptions(options: OptionsOfReplica): Pick<Setup, "rep
     {},
     { ...options, ...(isLone && { id: 1, members: { 1: NO_ADDRESS } }), machine: machineOfOtherThread },
   );
+  // The program may change its working directory before the thread has started.
+  const dataDir = options.dataDir === IN_MEMORY ? IN_MEMORY : resolve(options.dataDir);
   const lent = [...providersIn(options).keys()];
   const { backups, restore } = withProviders(
     { backups: checked.backupPlan, restore: checked.restore },
@@ -86,7 +94,7 @@ export function checkReplicaOptions(options: OptionsOfReplica): Pick<Setup, "rep
     () => undefined,
   );
   return {
-    replica: { ...sendable("the options", { ...checked, backupPlan: backups, restore }), network },
+    replica: { ...sendable("the options", { ...checked, dataDir, backupPlan: backups, restore }), network },
     isLone,
     lent,
   };

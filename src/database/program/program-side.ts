@@ -1,5 +1,5 @@
 // Puts together all that the program's thread has of one database, apart from `Request`, `Response` and sockets.
-import { type LeaderWork, lead } from "../../library/for-products/replicas.js";
+import { type LeaderWork, lead } from "../../library/for-products/threads.js";
 import { OWN_SERVICE } from "../border/calls.js";
 import type { StreamValues } from "../engine/stream-values.js";
 import { ExclusiveWork } from "./exclusive-work.js";

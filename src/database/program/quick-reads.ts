@@ -1,4 +1,4 @@
-// T3: most reads take less time than a message, so the program's thread runs them itself, on the published state and
+// B3: most reads take less time than a message, so the program's thread runs them itself, on the published state and
 // without a pin. Rule: only a success counts. After anything else, the replica's thread gets the statement.
 import type { Query } from "../../sql/hrana/backend.js";
 import type { Outcome } from "../../sql/queries/results.js";

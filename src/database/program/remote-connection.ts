@@ -7,7 +7,7 @@ import { SqlError } from "../../sql/queries/sql-error.js";
 import type { ConnectionCall, ConnectionState } from "../border/calls.js";
 import { decodeOutcome } from "../border/sent-pipeline.js";
 import { headOf } from "../engine/sql-text.js";
-import { endsTransaction, kindOf } from "../engine/statement-kind.js";
+import { endsTransaction, isDeferredBegin, kindOf } from "../engine/statement-kind.js";
 import { NEW_CONNECTION, type StreamValues } from "../engine/stream-values.js";
 import { looksLikeRead, type QuickReads } from "./quick-reads.js";
 import type { RemoteReplica } from "./remote-replica.js";
@@ -80,6 +80,7 @@ export class RemoteConnection {
   async #forward(call: ConnectionCall): Promise<Outcome> {
     const replica = this.#replica;
     assert(!this.#isForwarding && !this.#isClosed, "an open connection takes one call at a time");
+    if (!replica.takesCalls) return this.#withoutReplica(call, replica.closedError());
     this.#isForwarding = true;
     try {
       const answer = await replica.port.ask("use", this.#id, call);
@@ -88,18 +89,19 @@ export class RemoteConnection {
       return outcome instanceof SqlError ? outcome : unpacked(outcome);
     } catch (error) {
       if (replica.port.isOpen) throw error;
-      return this.#withoutReplica(call, error);
+      return this.#withoutReplica(call, replica.unansweredError());
     } finally {
       this.#isForwarding = false;
     }
   }
 
-  /** ORMs still count on `ROLLBACK` to succeed, and on `COMMIT` to end the transaction. */
-  #withoutReplica(call: ConnectionCall, error: unknown): Outcome {
+  /** The rule of `lasting-connection.ts` still holds, on which ORMs count. */
+  #withoutReplica(call: ConnectionCall, error: Error): Outcome {
     if (call.kind !== "execute") return sqlErrorOf(error);
     const kind = kindOf(call.query.sql);
     if (endsTransaction(kind)) this.state = { ...this.state, isAutocommit: true };
-    if (kind === "rollback") return NO_RESULT;
+    if (["rollback", "rollbackTo", "savepoint"].includes(kind) || isDeferredBegin(call.query.sql))
+      return NO_RESULT;
     return sqlErrorOf(headOf(call.query.sql, 1) === "SELECT" ? this.#replica.closedError() : error);
   }
 }

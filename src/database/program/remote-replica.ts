@@ -2,14 +2,15 @@
 // so simulators run it as it is.
 import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
-import { Closed } from "../../library/for-products/errors.js";
-import { type ReplicaStatus, Waiters } from "../../library/for-products/replicas.js";
+import { Closed, OutcomeUnknown } from "../../library/for-products/errors.js";
+import type { ReplicaStatus } from "../../library/for-products/replicas.js";
 import {
   type ChannelEnd,
   type ProgramCalls,
   RemoteControl,
   type RemoteOptions,
   ThreadPort,
+  Waiters,
 } from "../../library/for-products/threads.js";
 import { queueMicrotask } from "../../runtime/timers.js";
 import type { ClockReading, ReplicaCalls } from "../border/calls.js";
@@ -54,8 +55,8 @@ export class RemoteReplica {
       // The rest of this turn may be spent on rendering a page.
       defer: queueMicrotask,
       errorClasses: ERROR_CLASSES,
-      beforeDelivery: () => {
-        // T4: the receipts of updates are deliveries too, so an idle program needs no timer for this.
+      beginDelivery: () => {
+        // B4: the receipts of updates are deliveries too, so an idle program needs no timer for this.
         shared.giveSignOfLife();
         this.port.tell("noteClock", options.readClock());
       },
@@ -69,16 +70,25 @@ export class RemoteReplica {
     return !this.isClosing && this.remote.failure === null && this.shared.read().isOpen;
   }
 
+  /** If not, a call has no effect, and need not be sent. */
+  get takesCalls(): boolean {
+    return this.port.isOpen && !this.isClosing;
+  }
+
   /** Whether `close` has been called. */
   get isClosing(): boolean {
     return this.#closing !== null;
   }
 
+  /** Work for the leader ends as soon as possible, and begins only when the status shows the ballot too. */
   get leadingBallot(): number {
-    return this.shared.read().leadingBallot;
+    const { leadingBallot } = this.shared.read();
+    if (leadingBallot === 0) return 0;
+    const { role, ballot } = this.remote.readings.status;
+    return role === "leader" && ballot === leadingBallot ? leadingBallot : 0;
   }
 
-  /** T2: the answer to a statement brings no readings if only the slots have moved on. */
+  /** B2: the answer to a statement brings no readings if only the slots have moved on. */
   status(): ReplicaStatus {
     const { status } = this.remote.readings;
     const appliedUpTo = Math.max(status.appliedUpTo, this.shared.read().appliedUpTo);
@@ -102,6 +112,11 @@ export class RemoteReplica {
     );
   }
 
+  /** For SQL that was sent, and has had no answer when the port has ended. */
+  unansweredError(): OutcomeUnknown {
+    return new OutcomeUnknown(this.closedError().message);
+  }
+
   async #close(): Promise<void> {
     try {
       await this.port.ask("close");
@@ -109,7 +124,6 @@ export class RemoteReplica {
       // Otherwise the thread has died, which is reported as a crash.
       if (this.port.isOpen) throw error;
     } finally {
-      // Whatever was proposed has had its answer, so the remaining calls have had no effect.
       this.port.end(this.closedError());
       await this.#host.release?.();
     }

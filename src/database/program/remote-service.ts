@@ -1,6 +1,5 @@
 // A Hrana service in the replica's thread, for clients in the program's.
 import type { CancelSignal } from "../../base/cancel.js";
-import { OutcomeUnknown } from "../../library/for-products/errors.js";
 import { inPieces } from "../../sql/hrana/answer-rows.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import { BadRequest, readPipeline } from "../../sql/hrana/requests.js";
@@ -43,15 +42,15 @@ export class RemoteService {
     const read = this.#quickReads !== undefined && isPipeline(method, path) ? singleReadIn(body) : null;
     const { outcome, attempt } = read === null ? {} : await this.#quickReads!.read(read, NEW_STREAM);
     if (outcome !== undefined) return answerOfRead(outcome);
-    if (replica.isClosing) return closedRefusal();
-    const call = { service: this.#service, method, path, body, attempt };
+    if (!replica.takesCalls) return closedRefusal();
+    const call = { service: this.#service, method, path, body, attempt, isGone: gone?.aborted === true };
     try {
-      return await replica.remote.abortable(gone, (id) => this.#forward(id, call));
+      return await replica.remote.abortable(gone, (id) => this.#forward(id, call, gone));
     } catch (error) {
       if (replica.port.isOpen) throw error;
-      const onlyReads = read !== null && headOf(read.sql, 1) === "SELECT";
-      if (onlyReads || !(error instanceof OutcomeUnknown)) return closedRefusal();
-      return refusal(500, error.code, sqlErrorOf(error).message);
+      if (read !== null && headOf(read.sql, 1) === "SELECT") return closedRefusal();
+      const { code, message } = sqlErrorOf(replica.unansweredError());
+      return refusal(500, code, message);
     }
   }
 
@@ -63,9 +62,11 @@ export class RemoteService {
     this.#replica.port.tell("closeService", this.#service);
   }
 
-  async #forward(id: number, call: HttpCall): Promise<HttpAnswer> {
+  async #forward(id: number, call: HttpCall, gone: CancelSignal | undefined): Promise<HttpAnswer> {
     const { port } = this.#replica;
-    const { status, body, pipeline: sent } = await port.ask("answer", id, call);
+    const { status, body, baton, pipeline: sent } = await port.ask("answer", id, call);
+    // The abort has crossed the answer, and nobody else would end the transaction.
+    if (gone?.aborted && baton !== null) this.closeStream(baton);
     if (sent === undefined) return { status, body: body! };
     const pipeline = decodePipeline(sent);
     if (body !== null) return { status, body, pipeline };

@@ -1,4 +1,4 @@
-// Starts and ends the threads of replicas. T5: a thread keeps the process alive exactly while it has an open database.
+// Starts and ends the threads of replicas. B5: a thread keeps the process alive exactly while it has an open database.
 import { getDefaultResultOrder } from "node:dns";
 import { MessageChannel, Worker } from "node:worker_threads";
 import { deleteLeftoversOf, isClusterWorker } from "../../library/for-products/files.js";
@@ -9,6 +9,9 @@ import { REPLICA_SOURCE } from "./replica-source.js";
 
 /** Tests open one database in memory after another, so their thread waits this long for the next. */
 const LINGER_MS = 5000;
+
+/** Node.js would parse the text of a worker several times, to find out what kind of module it is. */
+const BOOTSTRAP = `require("node:vm").compileFunction(require("node:worker_threads").workerData.source, ["require"], { filename: "synod-replica-thread.js" })(require);`;
 
 /** All databases in memory share it. */
 let threadInMemory: ReplicaThread | undefined;
@@ -35,12 +38,13 @@ class ReplicaThread {
   constructor(lingerMs: number) {
     const leftovers = new MessageChannel();
     this.#lingerMs = lingerMs;
-    this.#worker = new Worker(REPLICA_SOURCE, {
+    this.#worker = new Worker(BOOTSTRAP, {
       eval: true,
       name: "synod-replica",
       execArgv: [],
       env: environment(),
       workerData: {
+        source: REPLICA_SOURCE,
         leftovers: leftovers.port2,
         dnsOrder: getDefaultResultOrder(),
         isClusterWorker: isClusterWorker(),

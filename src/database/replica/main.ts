@@ -1,4 +1,4 @@
-// The program of a replica's thread. An exception ends it, which the program's thread reports as a crash (T5).
+// The program of a replica's thread. An exception ends it, which the program's thread reports as a crash (B5).
 import { setDefaultResultOrder } from "node:dns";
 import { parentPort, workerData } from "node:worker_threads";
 import { announceLeftoversTo } from "../../library/for-products/files.js";

@@ -1,5 +1,3 @@
-// Starts a replica of the database on Node.js, in this thread, for a program at the other end of a channel.
-import { resolve } from "node:path";
 import { NodeClock } from "../../library/for-products/files.js";
 import { NODE_PLATFORM, startReplica } from "../../library/for-products/replicas.js";
 import { type ChannelEnd, Updates, withProviders } from "../../library/for-products/threads.js";
@@ -35,7 +33,7 @@ export function runReplica(
     { backups: checked.backupPlan, restore: checked.restore },
     setup.lent,
     (option) => () => {
-      // T1: each retry would leave another request in the program's queue.
+      // B1: each retry would leave another request in the program's queue.
       if (sessions.context.isProgramHung) throw new Error("the program's event loop is blocked");
       return program.ask("credentials", option);
     },
@@ -63,7 +61,7 @@ export function runReplica(
   });
   const { replica } = started;
   const pages = new Pages(replica);
-  const workers = nodeThreads(module, pages, isInMemory ? null : pagesFolder(resolve(checked.dataDir)));
+  const workers = nodeThreads(module, pages, isInMemory ? null : pagesFolder(checked.dataDir));
   const sessions: Sessions = new Sessions(replica, pages, workers, {
     ...sql,
     // No other replica can commit anything that this one would miss.
@@ -75,7 +73,7 @@ export function runReplica(
       logger.warn({ replica: replica.options.id, ...fields }, text),
     );
   if (!isLone)
-    watchRoom(replica, sessions.context, resolve(checked.dataDir)).catch((error: unknown) =>
+    watchRoom(replica, sessions.context, checked.dataDir).catch((error: unknown) =>
       replica.report("the free space of the disk is no longer watched", error),
     );
   const onClosing = (): void =>

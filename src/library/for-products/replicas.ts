@@ -3,7 +3,7 @@
 export { failsUnlessBusy } from "../api/busy.js";
 export { type EmbeddedParts, type EmbeddedReplica, embed } from "../api/embed.js";
 export { fillRegistry, type MetricsRegistry } from "../api/fill-registry.js";
-export { type LeaderWork, lead } from "../api/lead.js";
+export { lead } from "../api/lead.js";
 export type { Methods } from "../api/named.js";
 export { executing } from "../api/version.js";
 export { pause, waitUntil } from "../api/waiting.js";
@@ -15,9 +15,8 @@ export {
   type OwnOptions,
   type Readings,
   type ReplicaOptions,
-  type StartedReplica,
-  startReplica,
-} from "../create-replica.js";
+} from "../check-replica.js";
+export { type StartedReplica, startReplica } from "../create-replica.js";
 export { diskTimes } from "../node/directory/disk-times.js";
 export { ListenError } from "../node/network/listen-error.js";
 export { NODE_PLATFORM, type Platform } from "../node/platform.js";

@@ -1,9 +1,10 @@
 // The replica's end of `RemoteControl`. Rule: fresh readings go with every event and answer.
-import { type Abortion, newAbortion, type PlatformSignal } from "../../base/cancel.js";
+import type { CancelSignal } from "../../base/cancel.js";
 import type { Clock } from "../../base/clock.js";
 import type { EmbeddedReplica } from "../api/embed.js";
 import { Unavailable } from "../replica/calls/errors.js";
 import type { ReplicaEvents, StateSnapshot } from "../replica/status.js";
+import { CallSignal } from "./call-signal.js";
 import type { ControlCalls, ProgramCalls, SnapshotFacts } from "./control-calls.js";
 import { encodeError } from "./sent-error.js";
 import type { ThreadPort } from "./thread-port.js";
@@ -37,7 +38,7 @@ export class ControlServer {
   readonly #updates: Updates;
   readonly #clock: Clock;
   /** The running calls that the program can abort. */
-  readonly #abortable = new Map<number, Abortion>();
+  readonly #abortable = new Map<number, CallSignal>();
   readonly #snapshots = new Map<number, OpenSnapshot>();
 
   readonly calls: ControlCalls = {
@@ -91,11 +92,12 @@ export class ControlServer {
   }
 
   /** The other end of `RemoteControl.abortable`. */
-  async withSignal<T>(id: number, work: (signal: PlatformSignal) => Promise<T>): Promise<T> {
-    const controller = newAbortion();
-    this.#abortable.set(id, controller);
+  async withSignal<T>(id: number, work: (signal: CancelSignal) => Promise<T>, isAborted = false): Promise<T> {
+    const signal = new CallSignal();
+    if (isAborted) signal.abort();
+    this.#abortable.set(id, signal);
     try {
-      return await work(controller.signal);
+      return await work(signal);
     } finally {
       this.#abortable.delete(id);
     }

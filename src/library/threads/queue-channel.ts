@@ -6,19 +6,21 @@ type Schedule = (receive: () => void) => void;
 
 function oneWay(schedule: Schedule): ChannelEnd {
   const queue: Delivery[] = [];
-  let receive: (delivery: Delivery) => void;
+  let receive: ((delivery: Delivery) => void) | undefined;
+  const deliverLater = (): void => schedule(() => receive!(queue.shift()!));
   return {
     postMessage(delivery) {
       queue.push(delivery);
-      schedule(() => receive(queue.shift()!));
+      if (receive !== undefined) deliverLater();
     },
     on(_event, listener) {
       receive = listener;
+      queue.forEach(deliverLater);
     },
   };
 }
 
-/** Each end needs its listener before a delivery arrives. */
+/** Each end takes one listener, for which its deliveries wait. */
 export function queueChannel(toFirst: Schedule, toSecond: Schedule = toFirst): [ChannelEnd, ChannelEnd] {
   const first = oneWay(toFirst);
   const second = oneWay(toSecond);

@@ -5,7 +5,7 @@ import { checkKnown } from "../../base/known-options.js";
 import { messageOf } from "../../base/thrown.js";
 import { queueMicrotask } from "../../runtime/timers.js";
 import type { EmbeddedReplica } from "../api/embed.js";
-import type { Readings } from "../create-replica.js";
+import type { Readings } from "../check-replica.js";
 import type { CredentialsProvider } from "../node/s3/credentials-option.js";
 import type { ReadyOptions } from "../replica/calls/call-options.js";
 import { Closed, OutcomeUnknown, Unavailable } from "../replica/calls/errors.js";

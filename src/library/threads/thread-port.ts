@@ -35,6 +35,8 @@ export interface PortOptions {
   defer(deliver: () => void): void;
   /** What this sends joins the delivery, and so takes effect before any of its promises settles. */
   beforeDelivery?(hasAnswer: boolean): void;
+  /** What this sends comes first in the delivery. */
+  beginDelivery?(): void;
   onMessage?(message: unknown[]): void;
   readonly errorClasses?: ErrorClasses;
 }
@@ -52,6 +54,7 @@ export class ThreadPort<Own, Other> {
   readonly #waiting = new Map<number, Waiting>();
   readonly #outbox: Item[] = [];
   readonly #movedBuffers: ArrayBuffer[] = [];
+  #isCollecting = false;
   #hasAnswer = false;
   #lastNumber = 0;
   /** This says why the other thread is gone, and is null until it is. */
@@ -96,11 +99,17 @@ export class ThreadPort<Own, Other> {
 
   protected post(item: Item): void {
     if (!this.isOpen) return;
-    if (this.#outbox.push(item) === 1) this.#options.defer(() => this.#deliver());
+    if (!this.#isCollecting) {
+      this.#isCollecting = true;
+      this.#options.defer(() => this.#deliver());
+      this.#options.beginDelivery?.();
+    }
+    this.#outbox.push(item);
   }
 
   #deliver(): void {
     this.#options.beforeDelivery?.(this.#hasAnswer);
+    this.#isCollecting = false;
     this.#hasAnswer = false;
     this.#end.postMessage({ synodItems: this.#outbox.splice(0) }, this.#movedBuffers.splice(0));
   }

@@ -2,7 +2,7 @@
 // Rule: that is bounded however long the program is blocked, because one update waits for the receipt of the last.
 import type { Clock } from "../../base/clock.js";
 import { every } from "../../base/wait.js";
-import type { Readings } from "../create-replica.js";
+import type { Readings } from "../check-replica.js";
 import type { Logger, ReplicaEvents } from "../replica/status.js";
 import type { Notice, Update } from "./control-calls.js";
 import { encodeError, withError } from "./sent-error.js";

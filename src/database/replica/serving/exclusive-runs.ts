@@ -15,6 +15,8 @@ export class ExclusiveRuns {
   readonly #sessions: Sessions;
   readonly #services: Services;
   #running: { readonly run: number; end(hasSucceeded: boolean): NextRun } | null = null;
+  /** The outcome of the run that `close` has ended. */
+  #lastOutcome: NextRun | undefined;
 
   constructor(sessions: Sessions, services: Services) {
     this.#sessions = sessions;
@@ -50,8 +52,17 @@ export class ExclusiveRuns {
     return nextRun();
   }
 
+  /** The work may go on, but it can send no further statement, and its connection may have the writers' turn. */
+  close(): void {
+    if (this.#running === null) return;
+    this.#lastOutcome = this.end(this.#running.run, true);
+    // The program asks for it only if the work ends before the thread does.
+    void Promise.allSettled([this.#lastOutcome]);
+  }
+
   end(run: number, hasSucceeded: boolean): NextRun {
     const running = this.#running;
+    if (running?.run !== run && this.#lastOutcome !== undefined) return this.#lastOutcome;
     assert(running?.run === run, "the program ends the run that it was given");
     this.#running = null;
     void this.#services.close(run);

@@ -9,7 +9,7 @@ export class ProgramClock {
   readonly #own: Pick<Clock, "now" | "wallNow">;
   /** The program's monotonic clock is at least this far ahead, because a reading arrives after it was taken. */
   #aheadMs = Number.NEGATIVE_INFINITY;
-  /** Tests stop the time of day, while frameworks only wrap it. It is null if `Date` is the real one. */
+  /** Most tests stop the time of day, and some only move it. It is null while the program has the real one. */
   #faked: { readonly wallNow: number; readonly at: number; readonly isRunning: boolean } | null = null;
 
   constructor(own: Pick<Clock, "now" | "wallNow">, first: ClockReading) {

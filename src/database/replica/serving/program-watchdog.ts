@@ -1,4 +1,4 @@
-// T4: a program that hangs gives up what it holds, although its replica goes on. The watchdog counts checks and not
+// B4: a program that hangs gives up what it holds, although its replica goes on. The watchdog counts checks and not
 // time, so that a process which was paused as a whole does not seem to hang.
 import { every } from "../../../base/wait.js";
 import { isBusy } from "../../../library/for-products/errors.js";

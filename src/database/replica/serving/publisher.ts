@@ -1,4 +1,4 @@
-// Keeps the program's view of the replica up to date. Rule (T2, T3): a state is published in the turn that makes it,
+// Keeps the program's view of the replica up to date. Rule (B2, B3): a state is published in the turn that makes it,
 // and before any answer goes out.
 import type { Updates } from "../../../library/for-products/threads.js";
 import type { SharedState } from "../../border/shared-state.js";

@@ -1,6 +1,8 @@
 // The replica's side of the border: it answers the calls of the program's thread. It takes time only from the replica,
 // so simulators run it as it is.
+
 import { assert } from "../../../base/assert.js";
+import { inTime } from "../../../base/wait.js";
 import { type EmbeddedParts, embed } from "../../../library/for-products/replicas.js";
 import {
   type ChannelEnd,
@@ -23,8 +25,12 @@ import { ExclusiveRuns } from "./exclusive-runs.js";
 import type { ProgramClock } from "./program-clock.js";
 import { ProgramWatchdog } from "./program-watchdog.js";
 import { Publisher } from "./publisher.js";
+import { RunningCalls } from "./running-calls.js";
 import { ServedConnection } from "./served-connection.js";
 import { Services } from "./services.js";
+
+/** Once the replica is closed, statements fail at once. The outcome of a call that still takes longer is unknown. */
+const LAST_ANSWERS_MS = 1000;
 
 export interface ServedParts extends EmbeddedParts {
   readonly replica: PageReplica;
@@ -54,14 +60,45 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
   const services = new Services(sessions, parts.limits);
   const exclusive = new ExclusiveRuns(sessions, services);
   const migrator = prismaMigrator(sessions);
+  const connections = new Map<number, ServedConnection>();
+  const served = (id: number): ServedConnection => {
+    const found = connections.get(id);
+    assert(found !== undefined, "the program uses only open connections");
+    return found;
+  };
+  const running = new RunningCalls();
   // The program may be blocked, and clients should find another replica.
   void replica.crashed.then(() => services.closeListeners());
-  // T2: after a failure, a program looks at the status for the reason.
+  // B2: after a failure, a program looks at the status for the reason.
   context.onFailure = () => updates.invalidate();
+
+  const close = async (): Promise<void> => {
+    parts.onClosing?.();
+    sessions.writers.releaseLock();
+    // Calls may be queued behind their transactions, and the program will not end them any more.
+    for (const connection of connections.values()) connection.close();
+    exclusive.close();
+    try {
+      await Promise.all([context.threads.close(), embedded.close(), services.closeListeners()]);
+    } finally {
+      await inTime(replica.clock, LAST_ANSWERS_MS, running.untilNone());
+      services.releaseAnswers();
+    }
+  };
 
   const calls: ReplicaCalls = {
     ...control.calls,
-    ...connectionCalls(sessions),
+    connect: (id, values) => void connections.set(id, new ServedConnection(sessions.connect(values))),
+    use: (id, call) => running.add(served(id).use(call)),
+    noteReadBehind(id) {
+      served(id).isReadBehind = true;
+    },
+    setPatience: (id, ms) => served(id).connection.setPatience(ms),
+    interrupt: (id) => served(id).connection.interrupt(),
+    disconnect(id) {
+      served(id).close();
+      connections.delete(id);
+    },
     noteClock: (reading) => programClock.note(reading),
     noteEnvironment: (variables) => parts.onEnvironment?.(variables),
     noteLeaderWork(hasAny) {
@@ -76,18 +113,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
         archiveAgeMs: parts.backups?.archiveAgeMs?.(),
       };
     },
-    async close() {
-      parts.onClosing?.();
-      sessions.writers.releaseLock();
-      try {
-        await control.withReadings(() =>
-          Promise.all([context.threads.close(), embedded.close(), services.closeListeners()]),
-        );
-      } finally {
-        services.releaseAnswers();
-        control.stop();
-      }
-    },
+    close: () => control.withReadings(close).finally(() => control.stop()),
     catchUp: () =>
       context.catchUp().catch((error: unknown) => {
         context.onFailure();
@@ -95,7 +121,8 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
       }),
     refresh: (needsAccess) => refresh(context, needsAccess),
     nextChange: (id, interest) => control.withSignal(id, (signal) => nextChange(context, interest, signal)),
-    answer: (id, call) => control.withSignal(id, (gone) => services.answer(id, call, gone)),
+    answer: (id, call) =>
+      running.add(control.withSignal(id, (gone) => services.answer(id, call, gone), call.isGone)),
     releaseAnswer: (id) => services.releaseAnswer(id),
     closeStream: (service, baton) => services.closeStream(service, baton),
     listen: (options) => services.listen(options),
@@ -131,31 +158,4 @@ async function refresh(context: Context, needsAccess: boolean): Promise<Refreshe
     context.noteFailure(error);
     throw error;
   }
-}
-
-type ConnectionCalls = Pick<
-  ReplicaCalls,
-  "connect" | "use" | "noteReadBehind" | "setPatience" | "interrupt" | "disconnect"
->;
-
-function connectionCalls(sessions: Sessions): ConnectionCalls {
-  const connections = new Map<number, ServedConnection>();
-  const served = (id: number): ServedConnection => {
-    const found = connections.get(id);
-    assert(found !== undefined, "the program uses only open connections");
-    return found;
-  };
-  return {
-    connect: (id, values) => void connections.set(id, new ServedConnection(sessions.connect(values))),
-    use: (id, call) => served(id).use(call),
-    noteReadBehind(id) {
-      served(id).isReadBehind = true;
-    },
-    setPatience: (id, ms) => served(id).connection.setPatience(ms),
-    interrupt: (id) => served(id).connection.interrupt(),
-    disconnect(id) {
-      served(id).connection.session.close();
-      connections.delete(id);
-    },
-  };
 }

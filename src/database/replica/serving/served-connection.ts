@@ -10,6 +10,8 @@ export class ServedConnection {
   readonly connection: LastingConnection;
   /** Whether the program has queued a read behind the running call. */
   isReadBehind = false;
+  #isInUse = false;
+  #isClosed = false;
 
   constructor(connection: LastingConnection) {
     this.connection = connection;
@@ -18,9 +20,22 @@ export class ServedConnection {
   async use(call: ConnectionCall): Promise<ConnectionAnswer> {
     const { session } = this.connection;
     session.quickAttempt = call.kind === "execute" ? call.attempt : undefined;
-    const outcome = encodeOutcome(await this.#run(call));
+    this.#isInUse = true;
+    let outcome: ConnectionAnswer["outcome"];
+    try {
+      outcome = encodeOutcome(await this.#run(call));
+    } finally {
+      this.#isInUse = false;
+      if (this.#isClosed) session.close();
+    }
     const { isAutocommit, canReadElsewhere, values } = session;
     return { outcome, state: { isAutocommit, canReadElsewhere, values }, movedBuffers: chunksOf(outcome) };
+  }
+
+  /** A running call ends first. */
+  close(): void {
+    this.#isClosed = true;
+    if (!this.#isInUse) this.connection.session.close();
   }
 
   #run(call: ConnectionCall): Promise<Outcome> {

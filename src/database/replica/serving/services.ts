@@ -67,13 +67,14 @@ export class Services {
       true,
       backend,
     ) ?? closedRefusal());
+    const baton = pipeline?.baton ?? null;
     if (large === undefined)
       return pipeline?.results.some(errorIn)
-        ? { status, body, pipeline: encodePipeline(pipeline) }
-        : { status, body };
+        ? { status, body, baton, pipeline: encodePipeline(pipeline) }
+        : { status, body, baton };
     this.#untaken.set(id, large.rows);
     const sent = encodePipeline(pipeline!);
-    return { status, body: null, pipeline: sent, movedBuffers: chunksOfPipeline(sent) };
+    return { status, body: null, baton, pipeline: sent, movedBuffers: chunksOfPipeline(sent) };
   }
 
   releaseAnswer(id: number): void {

@@ -48,7 +48,7 @@ export class Context implements GateAccess {
    */
   busyCalls = 0;
   onFailure = (): void => {};
-  /** The program's thread has given no sign of life for long (T4). */
+  /** The program's thread has given no sign of life for long (B4). */
   isProgramHung = false;
   /** Since when the transaction that has this replica's turn has waited for its client. Otherwise it is infinite. */
   silentSince = Number.POSITIVE_INFINITY;

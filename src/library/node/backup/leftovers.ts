@@ -31,6 +31,13 @@ export function announceLeftoversTo(port: MessagePort): void {
   toMainThread = port;
 }
 
+/** They share one listener, because Node.js warns of more than ten. */
+const ofWorkers = new Set<() => void>();
+
+function deleteAllOfWorkers(): void {
+  for (const deleteFiles of ofWorkers) deleteFiles();
+}
+
 /** Deletes the temporary files of the worker at the other end of `port` when it dies, or the process exits. */
 export function deleteLeftoversOf(port: MessagePort): void {
   const paths = new Set<string>();
@@ -45,10 +52,12 @@ export function deleteLeftoversOf(port: MessagePort): void {
     // The worker is still running, and may add a file to a folder.
     for (const path of paths) rmSync(path, { ...WHOLLY, maxRetries: 3 });
   };
-  process.on("exit", onExit);
+  if (ofWorkers.size === 0) process.on("exit", deleteAllOfWorkers);
+  ofWorkers.add(onExit);
   port.on("message", note);
   port.on("close", () => {
-    process.off("exit", onExit);
+    ofWorkers.delete(onExit);
+    if (ofWorkers.size === 0) process.off("exit", deleteAllOfWorkers);
     for (const path of paths) rmSync(path, WHOLLY);
   });
 }

@@ -2,17 +2,14 @@
 // shows as chosen.
 
 import { newAbortion } from "../../../base/cancel.js";
-import { type ClusterConfig, clusterIdOf } from "../../../paxos/cluster/genesis.js";
-import { membershipOf } from "../../../paxos/terms/membership.js";
 import { type Words, worded } from "../../faults/sentence.js";
 import { StateCorrupt, type StateMachine } from "../../machine/machine.js";
-import { DATA_DIRECTORY, DiskSpace, type SpaceStatus } from "../../wal/disk-space.js";
+import { DATA_DIRECTORY, DiskSpace } from "../../wal/disk-space.js";
 import { isWitnessIn } from "../../wal/identity.js";
 import { lookAtLog } from "../../wal/open-log.js";
 import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { refusalOf } from "../health/growth.js";
 import { othersThan } from "../members/known-peers.js";
-import { quorumsOf } from "../members/quorum-status.js";
 import { checkFormats } from "../snapshots/heads.js";
 import { type ClosingStep, closeAll } from "../startup/closing.js";
 import { ownerOf } from "../startup/decide.js";
@@ -26,6 +23,7 @@ import {
 } from "../startup/open-directory.js";
 import type { EngineOptions } from "./options.js";
 import type { Phase, PhaseStatus, ReplicaContext } from "./phase.js";
+import { openingStatus } from "./phase.js";
 
 /** One segment for the log, and as much for the state: it shrinks, but only after it has grown a little. */
 const RESERVE_SEGMENTS = 2;
@@ -132,35 +130,4 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
       () => this.#storage?.release(),
     ]);
   }
-}
-
-/** Until the data directory is read, only the settings and the free space are known. */
-export function openingStatus(cluster: ClusterConfig, space: SpaceStatus): PhaseStatus {
-  const ids = cluster.members.map(({ id }) => id);
-  return {
-    role: "starting",
-    leader: 0,
-    ballot: 0,
-    promised: 0,
-    chosenUpTo: 0,
-    appliedUpTo: 0,
-    clusterId: clusterIdOf(cluster),
-    quorums: quorumsOf(membershipOf(ids, cluster.quorum)),
-    logBytes: 0,
-    isServing: false,
-    isFenced: false,
-    rebuildingUpTo: 0,
-    isOutOfSpace: space.isFull,
-    toleratedFailures: 0,
-    connected: [],
-    copyProgress: null,
-    alarms: space.alarms,
-    counters: {
-      turns: 0,
-      executedCommands: 0,
-      ignoredMessages: 0,
-      fences: 0,
-      ...space.counters,
-    },
-  };
 }

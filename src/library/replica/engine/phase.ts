@@ -4,13 +4,17 @@
 //   `Running`  takes part in the protocol
 // This file has what they have in common.
 
+import { type ClusterConfig, clusterIdOf } from "../../../paxos/cluster/genesis.js";
 import { type ReplicaId, roundOf } from "../../../paxos/terms/ballot.js";
+import { membershipOf } from "../../../paxos/terms/membership.js";
 import { type Words, worded } from "../../faults/sentence.js";
 import type { Wording } from "../../faults/wording.js";
+import type { SpaceStatus } from "../../wal/disk-space.js";
 import type { Proposals } from "../calls/proposals.js";
 import type { Questions } from "../calls/questions.js";
 import type { Reads } from "../calls/reads.js";
 import type { MemberStatus } from "../members/member-status.js";
+import { quorumsOf } from "../members/quorum-status.js";
 import type { EngineEvents } from "../ports.js";
 import type { Execution } from "../state/executor.js";
 import type { ReplicaStatus } from "../status.js";
@@ -69,4 +73,35 @@ export interface Phase<C> {
   stop(): void;
   /** Call `stop` first. Syncs the log and, unless there was a failure, saves the machine's state. */
   close(failure: Error | null): Promise<void>;
+}
+
+/** Until the data directory is read, only the settings and the free space are known. */
+export function openingStatus(cluster: ClusterConfig, space: SpaceStatus): PhaseStatus {
+  const ids = cluster.members.map(({ id }) => id);
+  return {
+    role: "starting",
+    leader: 0,
+    ballot: 0,
+    promised: 0,
+    chosenUpTo: 0,
+    appliedUpTo: 0,
+    clusterId: clusterIdOf(cluster),
+    quorums: quorumsOf(membershipOf(ids, cluster.quorum)),
+    logBytes: 0,
+    isServing: false,
+    isFenced: false,
+    rebuildingUpTo: 0,
+    isOutOfSpace: space.isFull,
+    toleratedFailures: 0,
+    connected: [],
+    copyProgress: null,
+    alarms: space.alarms,
+    counters: {
+      turns: 0,
+      executedCommands: 0,
+      ignoredMessages: 0,
+      fences: 0,
+      ...space.counters,
+    },
+  };
 }

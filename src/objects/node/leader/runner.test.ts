@@ -2,7 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { until } from "../../../../test/support/until.js";
-import { checkReplica, startReplica } from "../../../library/create-replica.js";
+import { checkReplica } from "../../../library/check-replica.js";
+import { startReplica } from "../../../library/create-replica.js";
 import { OutcomeUnknown } from "../../../library/for-products/errors.js";
 import { driver } from "../../../sqlite/machines-for-tests.js";
 import type { Operation } from "../../machine/operations.js";

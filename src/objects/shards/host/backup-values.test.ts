@@ -1,7 +1,8 @@
 // The two marks of a backup of one instant, on a real replica.
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
-import { checkReplica, startReplica } from "../../../library/create-replica.js";
+import { checkReplica } from "../../../library/check-replica.js";
+import { startReplica } from "../../../library/create-replica.js";
 import { driver } from "../../../sqlite/machines-for-tests.js";
 import { Group } from "../../node/group.js";
 import { objectMachine } from "../../object-machine.js";
