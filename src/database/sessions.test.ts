@@ -256,7 +256,7 @@ test("engine half a transaction: a write whose answer is too large, or whose tim
     assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, []);
   }));
 
-test("REGEXP and uuid() work in a schema, and no match runs on the main thread", () =>
+test("REGEXP and uuid() work in a schema, and no match runs on an event loop", () =>
   onCluster(async ({ client, threads }, other) => {
     await other.client.script(`CREATE TABLE t (id UNIQUE DEFAULT (uuid()), a, b AS (a REGEXP '^x\\d+$'));
       INSERT INTO t (a) VALUES ('x12'), ('y'), (NULL)`);
@@ -267,7 +267,7 @@ test("REGEXP and uuid() work in a schema, and no match runs on the main thread",
     await assert.rejects(client.rows("SELECT 'a' REGEXP '('"), { code: "SQLITE_ERROR" });
   }));
 
-test("only slow reads, long values and costly functions leave the main thread", async () => {
+test("only slow reads, long values and costly functions leave an event loop", async () => {
   for (const sql of [
     `SELECT max(i) FROM ${numbers(9000)}`,
     "SELECT instr('a', 'b')",

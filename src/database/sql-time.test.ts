@@ -6,7 +6,7 @@ import { numbers, onCluster, type SqlReplica } from "./cluster-for-tests.js";
 const DAY_MS = 86_400_000;
 const NOW = "round(1000 * unixepoch('subsec'))";
 
-/** As the main thread, a reading worker and the writing one have it. */
+/** As an event loop, a reading worker and the writing one have it. */
 async function timesOn({ client }: SqlReplica): Promise<number[]> {
   const times: number[] = [];
   for (const sql of [

@@ -279,7 +279,7 @@ describe("tidy: this project", () => {
     const others = files.filter(({ path }) => path !== "test/house/tidy.test.ts");
     const scenarios = readSources(/\.(?:txt|scenario|c|h)$/);
     assert.ok(scenarios.some(({ path }) => path.startsWith("test/scenarios/")));
-    const documents = ["protocol", "shards", "traps"]
+    const documents = ["protocol", "shards", "traps", "database"]
       .map((name) => readText(`docs/internals/${name}.md`))
       .join("");
     assertNone(checkCitations([...others, ...scenarios], documents));

@@ -107,7 +107,6 @@ export interface SqlMeasurements {
 
 /** A call with an `id` can be aborted. */
 export interface ReplicaCalls extends ControlCalls {
-  /** This goes with every delivery. */
   noteClock(reading: ClockReading): void;
   noteEnvironment(variables: Readonly<Record<string, string | undefined>>): void;
   noteLeaderWork(hasAny: boolean): void;

@@ -53,7 +53,7 @@ interface Active {
   reason: SqlError | null;
 }
 
-/** On the main thread, no SQL text and no value is longer. */
+/** On an event loop, no SQL text and no value is longer. */
 export const IN_PLACE_BYTES = 16 << 10;
 const IN_PLACE_PATTERN_BYTES = 50;
 const Limit = { length: 0, likePattern: 8 } as const;

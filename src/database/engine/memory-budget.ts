@@ -119,7 +119,7 @@ export interface SharedAccount {
   readonly aside: Int32Array;
 }
 
-/** One worker's part of the budget. The main thread sees it too, and gives it back when the worker has ended. */
+/** One worker's part of the budget. The replica sees it too, and gives it back when the worker has ended. */
 export class MemoryAccount {
   readonly shared: SharedAccount;
 

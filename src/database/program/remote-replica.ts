@@ -17,6 +17,9 @@ import type { ClockReading, ReplicaCalls } from "../border/calls.js";
 import { ERROR_CLASSES } from "../border/sent-pipeline.js";
 import type { SharedState } from "../border/shared-state.js";
 
+/** Readings of a real clock only refine what the replica knows, so not every delivery needs one. */
+const CLOCK_INTERVAL_MS = 50;
+
 /** Where a replica runs. */
 export interface ReplicaHost {
   readonly end: ChannelEnd;
@@ -41,6 +44,7 @@ export class RemoteReplica {
   /** They are woken by each update, and when the database begins to close. */
   readonly waiters: Waiters;
   readonly #host: ReplicaHost;
+  #sentClock: ClockReading | undefined;
   #sentEnvironment = "";
   #closing: Promise<void> | null = null;
 
@@ -58,7 +62,7 @@ export class RemoteReplica {
       beginDelivery: () => {
         // B4: the receipts of updates are deliveries too, so an idle program needs no timer for this.
         shared.giveSignOfLife();
-        this.port.tell("noteClock", options.readClock());
+        this.#sendClock(options.readClock());
       },
     });
     void Promise.allSettled([this.remote.started()]);
@@ -127,6 +131,14 @@ export class RemoteReplica {
       this.port.end(this.closedError());
       await this.#host.release?.();
     }
+  }
+
+  #sendClock(reading: ClockReading): void {
+    const last = this.#sentClock;
+    const isReal = reading.fakedWallNow === null && last?.fakedWallNow === null;
+    if (isReal && reading.now < last.now + CLOCK_INTERVAL_MS) return;
+    this.#sentClock = reading;
+    this.port.tell("noteClock", reading);
   }
 
   #onUpdate(): void {

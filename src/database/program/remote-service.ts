@@ -86,7 +86,8 @@ export class RemoteService {
 
 /** Null unless the request opens a stream for one read, and closes it. That is how clients send a query. */
 function singleReadIn(body: string): Query | null {
-  if (body.length > 2 * IN_PLACE_BYTES) return null;
+  // This spares the statements of a transaction a second parse.
+  if (body.length > 2 * IN_PLACE_BYTES || !body.includes('"close"')) return null;
   try {
     const { baton, requests } = readPipeline(body, false);
     const [first, last] = requests;

@@ -1,4 +1,4 @@
-// What the main thread and a worker say to each other. All of it is plain data.
+// What the replica's thread and a worker say to each other. All of it is plain data.
 import type { Query } from "../../sql/hrana/backend.js";
 import type { Description } from "../../sql/hrana/responses.js";
 import { bytesOf, type Result } from "../../sql/queries/results.js";

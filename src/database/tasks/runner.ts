@@ -1,5 +1,5 @@
 // All that a thread does with SQL, as one synchronous function from message to reply. The same code runs in workers, on
-// the main thread for quick reads, and in simulators. Rule: a runner that has thrown is discarded.
+// an event loop for quick reads, and in simulators. Rule: a runner that has thrown is discarded.
 import { assert } from "../../base/assert.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import { NO_ARGUMENTS } from "../../sql/queries/arguments.js";
@@ -50,7 +50,7 @@ export function plainQuery(sql: string): Query {
 
 export class Runner {
   readonly #host: RunnerHost;
-  /** Null on the main thread, where a task's time limit is for all its statements together. */
+  /** Null on an event loop, where a task's time limit is for all its statements together. */
   readonly #signals: Signals | null;
   readonly #engine: Engine;
   readonly #connections: Connections;

@@ -1,4 +1,4 @@
-// The shared memory through which the main thread watches and interrupts a worker that is too busy for messages.
+// The shared memory through which the replica watches and interrupts a worker that is too busy for messages.
 
 import type { SqlError } from "../../sql/queries/sql-error.js";
 import type { Client } from "../../sql/writers/writer-queue.js";
@@ -21,7 +21,7 @@ export interface TaskClient extends Client {
 }
 
 export class Signals {
-  /** Only the worker writes the words `TASK` and `STATEMENTS`, and only the main thread writes those of the clients. */
+  /** Only the worker writes the words `TASK` and `STATEMENTS`, and only the replica writes those of the clients. */
   readonly words: Int32Array;
   readonly memory: MemoryAccount;
 

@@ -28,7 +28,7 @@ if (job.kind === "serve") {
   });
 } else inspect(job.kind, module, openPlainFile(job.path), nodeScratchDisk(dirname(job.path)));
 
-/** These move to the main thread, because they would be garbage here. */
+/** These move to the replica's thread, because they would be garbage here. */
 function buffersOf(reply: Reply): ArrayBuffer[] {
   if (reply.kind === "ran")
     return reply.results.flatMap(({ results }) => results.flatMap(({ packed = [] }) => packed));

@@ -32,7 +32,7 @@ async function answerTo(
       : input;
   const answer = await service.answer(
     request.method,
-    new URL(request.url).pathname,
+    pathOf(request.url),
     await request.text(),
     request.signal,
     true,
@@ -41,6 +41,14 @@ async function answerTo(
   answer.large?.rows.disown();
   if (request.signal?.aborted) throw request.signal.reason;
   return answer;
+}
+
+/** A client sends all its requests to the same URL. */
+let lastUrl = { href: "", path: "" };
+
+function pathOf(href: string): string {
+  if (href !== lastUrl.href) lastUrl = { href, path: new URL(href).pathname };
+  return lastUrl.path;
 }
 
 /** Servers such as Hono's replace the class, and read its private state, so neither keep nor extend it. */

@@ -98,7 +98,7 @@ export async function extend(file: StoredFile, size: number): Promise<void> {
   await file.sync();
 }
 
-/** In steps, because reads of the file wait for a truncation, also on the main thread, and so may the log's syncs. */
+/** In steps, because reads of the file wait for a truncation, also on an event loop, and so may the log's syncs. */
 export async function shorten(file: StoredFile, { syncBytes }: PageSizes, size: number): Promise<void> {
   for (let left = await file.size(); left > size; left -= syncBytes)
     await file.truncate(Math.max(size, left - syncBytes));

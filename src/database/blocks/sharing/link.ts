@@ -1,5 +1,5 @@
-// What passes between the main thread and a worker that reads blocks. The worker posts a request and sleeps; the main
-// thread posts the reply, and wakes it. The main thread never waits.
+// What passes between the replica and a worker that reads blocks. The worker posts a request and sleeps; the replica
+// posts the reply, and wakes it. The replica never waits.
 import type { MessagePort } from "node:worker_threads";
 import type { Snapshot, UnreadableReason } from "../blocks.js";
 import type { TableMemory } from "./shared-table.js";

@@ -1,5 +1,5 @@
-// The memory that lets workers read without the main thread: for each block its checksum and the version that last
-// changed it, the version of the saved file, and a cache of recently changed blocks. Only the main thread writes.
+// The memory that lets workers read without the replica: for each block its checksum and the version that last
+// changed it, the version of the saved file, and a cache of recently changed blocks. Only the replica writes.
 // Rule: it marks a block as changed before it touches the block's bytes anywhere, and a worker looks at that mark
 // before and after it reads. So neither takes a lock.
 import { crc32 } from "../../../base/crc32.js";
@@ -31,7 +31,7 @@ function arraysFor(blocks: number): Pick<TableMemory, "saved" | "changedAt" | "s
   };
 }
 
-/** The main thread's side. */
+/** The replica's side. */
 export class SharedTable {
   memory: TableMemory;
 
@@ -97,7 +97,7 @@ export function isRetired({ saved }: TableMemory): boolean {
   return Atomics.load(saved, 0) === RETIRED;
 }
 
-/** A worker's side. Fills `into`, or returns false if the main thread must be asked, which also judges any damage. */
+/** A worker's side. Fills `into`, or returns false if the replica must be asked, which also judges any damage. */
 export function readShared(
   memory: TableMemory,
   file: ReadableFile | null,

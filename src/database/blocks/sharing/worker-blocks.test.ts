@@ -20,7 +20,7 @@ const SIZES = { ...PAGE_SIZES, memoryBytes: 2 * BLOCK_BYTES, pieceBlocks: 4, ste
 
 interface Scanner {
   scan(snapshot: Snapshot): Promise<unknown>;
-  /** How many blocks the main thread has read for it. */
+  /** How many blocks the replica's thread has read for it. */
   served(): number;
   closeLink(): void;
 }

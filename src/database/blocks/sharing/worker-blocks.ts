@@ -1,4 +1,4 @@
-// A worker's end of a link. It reads from shared memory and from the file, and asks the main thread for the rest.
+// A worker's end of a link. It reads from shared memory and from the file, and asks the replica for the rest.
 
 import { receiveMessageOnPort } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";

@@ -1,4 +1,4 @@
-// All that the sessions use of a replica's pages, in the main thread: they pin a snapshot, read its blocks, and commit
+// All that the sessions use of a replica's pages: they pin a snapshot, read its blocks, and commit
 // what an overlay has changed. docs/internals/database.md has the rules that comments in this folder cite by number.
 
 import { assert } from "../../../base/assert.js";
@@ -65,7 +65,7 @@ export class Pages implements BlockSource, ScratchDisk {
     return this.#store.time.at(this.#replica.wallNow());
   }
 
-  /** Whether a block that the kernel has not cached may take so long that the main thread must not read it. */
+  /** Whether a block that the kernel has not cached may take so long that the replica must not read it. */
   isDiskBusy(): boolean {
     const { clock, isReadable } = this.#replica;
     if (isReadable && this.#store.state.blocksInJournals >= HEAVY.blocks)

@@ -1,4 +1,4 @@
-// The program's clocks, as the replica's thread knows them from the readings that come with each delivery.
+// The program's clocks, as the replica's thread knows them from the readings that come with its deliveries.
 import type { Clock } from "../../../base/clock.js";
 import type { ClockReading } from "../../border/calls.js";
 

@@ -1,5 +1,5 @@
 // What a connection is to its client. It sends each statement to where it can run:
-// a read to the main thread or a reading worker, a write to the queue of writers, and a transaction, or anything of a
+// a read to the replica's thread or a reading worker, a write to the queue of writers, and a transaction, or anything of a
 // stream with temporary objects, to the one worker that has its connection.
 // Rule: once a transaction or temporary objects are lost behind the client's back, its statements fail.
 

@@ -1,4 +1,4 @@
-// The main thread's end of a link: it answers a worker that cannot read a block by itself.
+// The replica's thread's end of a link: it answers a worker that cannot read a block by itself.
 import { MessageChannel } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
 import { BLOCK_BYTES, type BlockSource, Unreadable } from "../../blocks/blocks.js";

@@ -6,7 +6,7 @@ import type { Signals } from "../../tasks/signals.js";
 export interface ThreadPlatform {
   /** So many reading workers are started without waiting for one to become free. */
   readonly cores: number;
-  /** For the reads on the main thread. */
+  /** For the reads on the replica's thread. */
   inPlaceHost(): RunnerHost;
   /** Starts a worker that passes each message to a `Runner`, in order. */
   start(signals: Signals, events: WorkerEvents): WorkerPort;

@@ -1,4 +1,4 @@
-// One worker, as the main thread sees it. It gets one request at a time. A statement normally ends itself when its time
+// One worker, as the replica sees it. It gets one request at a time. A statement normally ends itself when its time
 // is up or its client has gone; if it is stuck in one call of a function, the worker is terminated.
 import { assert } from "../../../base/assert.js";
 import type { Clock } from "../../../base/clock.js";
