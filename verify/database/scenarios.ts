@@ -28,7 +28,18 @@ export const SQL_SCENARIOS: Scenarios = {
     hasWitness: false,
     act: ["batch", "stream"],
   },
-  "full-disk-beside-witness": { hasWitness: true, lastingFault: "a disk stays full" },
+  "full-disk-beside-witness": { hasWitness: true, programHangs: false, lastingFault: "a disk stays full" },
+  "hung-writer": {
+    programHangs: true,
+    hang: ["a program hangs in exclusively", "a program hangs in a transaction"],
+  },
+  "hung-leader": {
+    programHangs: true,
+    hang: ["a program hangs with work for lead", "a leader's program hangs, and holds nothing"],
+    staysIdle: true,
+  },
+  "dying-threads": { killsThread: true, maxAgeMs: [100, 1000] },
+  "quick-reads": { act: ["queries", "script"], fault: ["cut", "loseCommit", "damage"], hasWitness: false },
   "slow-rebuilds": { act: ["lasting", "batch"], streamAct: ["rebuild", "single"], pausesInRebuild: true },
   "watch-left-behind": { leavesOneBehind: true, hasWitness: false, watchesBulk: true, act: "script" },
 };

@@ -1,5 +1,6 @@
 // One client of the search. Each of its acts takes a new stream: for a batch, a script, a migration, or for a while.
 
+import type { StateId } from "../../../src/database/blocks/blocks.js";
 import { Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
@@ -30,7 +31,7 @@ export class Client {
   async act(server: Server): Promise<void> {
     const { dice, statements, hasMigrators } = this.#stage;
     const some = (draw: () => Drawn): Drawn[] => Array.from({ length: 1 + dice.below(3) }, draw);
-    const client = this.#maybeImpatient(server.client);
+    const client = this.#maybeImpatient(server, server.client);
     const acts = {
       lasting: () => new StreamUser(this.#stage, this.#number, new LastingStream(this.#stage, server)).use(),
       stream: () => new StreamUser(this.#stage, this.#number, client.stream()).use(),
@@ -45,6 +46,9 @@ export class Client {
           client,
           some(() => statements.write()),
         ),
+      queries: async () => {
+        for (const read of some(() => statements.read())) await this.query(server, read);
+      },
       migration: () => this.#migrate(client),
       exclusive: () => this.#exclusively(server),
     };
@@ -54,6 +58,7 @@ export class Client {
         lasting: 5,
         batch: statements.areSmall ? 20 : 4,
         script: 4,
+        queries: 4,
         migration: 1,
         exclusive: Number(hasMigrators),
       })
@@ -61,11 +66,11 @@ export class Client {
   }
 
   /** One that goes away after a while, as with an aborted `fetch`. */
-  #maybeImpatient(client: TestClient): TestClient {
-    const { dice, world, isCalm, reach } = this.#stage;
+  #maybeImpatient({ thread }: Server, client: TestClient): TestClient {
+    const { dice, isCalm, reach } = this.#stage;
     if (isCalm || !dice.chance(0.15)) return client;
     const gone = new AbortController();
-    void world.sleep(dice.next() * dice.pick([2, 20, 200])).then(() => gone.abort());
+    thread.after(dice.next() * dice.pick([2, 20, 200]), () => gone.abort());
     return new TestClient(async (path, body) => {
       const wasThere = !gone.signal.aborted;
       const answer = await client.send(path, body, gone.signal);
@@ -73,6 +78,25 @@ export class Client {
       if (wasThere) reach("a client goes away during a call");
       throw new Failure({ code: GONE, message: "its client has gone" });
     });
+  }
+
+  /** A read on a stream of its own, which the program's thread tries first. Resolves with the state seen. */
+  async query({ id, client }: Server, { sql, args, literal }: Drawn): Promise<StateId | undefined> {
+    // Reads leave nothing on a connection, so native SQLite needs only one for them.
+    const transaction = this.#stage.history.begin(this.#number, this);
+    const end = this.#stage.finalReads.begin(id);
+    const outcome = await client.execute({ sql: marked(this.#number, sql), args }).catch(asFailure);
+    const result =
+      outcome instanceof Failure ? failed(outcome) : resultOf(literal, outcome.rows, outcome.changes);
+    trace?.(`client ${this.#number}, on replica ${id}: ${literal}: ${result}`);
+    if (outcome instanceof Failure && !isSqlError(outcome.code)) {
+      this.#stage.excuse(outcome, literal);
+      return undefined;
+    }
+    transaction.seen.push({ sql: literal, method: "execute", result });
+    const { base } = transaction.sightings.at(-1)!;
+    end(base);
+    return base;
   }
 
   /** Resolves with whether it has committed. */
@@ -128,7 +152,7 @@ export class Client {
     let work = Promise.resolve();
     try {
       await server.exclusively((shared) => {
-        work = new StreamUser(this.#stage, this.#number, this.#maybeImpatient(shared).stream()).use();
+        work = new StreamUser(this.#stage, this.#number, this.#maybeImpatient(server, shared).stream()).use();
         // The product may answer an error of the work by running it again.
         return work.catch((error: Error) => this.#stage.world.fail(error));
       });

@@ -12,12 +12,17 @@ export class LastingStream implements UsedStream {
   readonly isLasting = true;
   readonly #stage: Stage;
   readonly #server: Server;
-  readonly #connection: RemoteConnection;
+  #opened: RemoteConnection | undefined;
 
   constructor(stage: Stage, server: Server) {
     this.#stage = stage;
     this.#server = server;
-    this.#connection = server.connect();
+  }
+
+  /** The first call opens it, because the program may be stalled until then. */
+  get #connection(): RemoteConnection {
+    this.#opened ??= this.#server.connect();
+    return this.#opened;
   }
 
   execute(query: Exclude<Query, string>): Promise<Rows> {
@@ -25,8 +30,8 @@ export class LastingStream implements UsedStream {
   }
 
   pipeline(request: Request): Promise<object[]> {
-    const connection = this.#connection;
     return this.#server.whileAlive(async () => {
+      const connection = this.#connection;
       if (request.type === "close") connection.close();
       if (request.type === "execute") await this.#execute({ ...request.stmt, args: [] });
       const checked = request.type === "describe" ? await connection.check(request.sql) : null;
@@ -48,10 +53,14 @@ export class LastingStream implements UsedStream {
     const interrupts = !isCalm && dice.chance(0.03);
     if (interrupts) connection.interrupt();
     const outcome = await running;
-    const commits = /(?:COMMIT|RELEASE outer)$/.test(sql);
+    // Without the replica's thread, nothing knows the savepoints, and no statement can follow a BEGIN.
+    const isOrphaned = !this.#server.program.replica.port.isOpen;
+    const commits = sql.endsWith("COMMIT") || (sql.endsWith("RELEASE outer") && !isOrphaned);
     if (commits) assert.ok(connection.state.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
-    if (sql.endsWith("BEGIN"))
+    if (sql.endsWith("BEGIN") && !isOrphaned)
       assert.ok(!connection.state.isAutocommit, "staysAtomic: BEGIN has begun nothing");
+    if (isOrphaned && sql.includes("ROLLBACK TO"))
+      throw new Failure({ code: "CLOSED", message: "it has no replica" });
     if (!(outcome instanceof SqlError)) return { ...outcome, columns: [] };
     assert.doesNotMatch(
       sql,

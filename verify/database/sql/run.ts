@@ -1,5 +1,6 @@
 // One run of `openDatabase`: clients on all replicas, first undisturbed, then under all faults, beside a replica that
-// stays sick, and undisturbed again. Afterwards native SQLite checks what they have seen, and the file of each replica.
+// stays sick or a program that hangs, and undisturbed again. Afterwards native SQLite checks what they have seen,
+// and the file of each replica.
 
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
@@ -15,7 +16,9 @@ import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { injects } from "../../search/current-run.js";
 import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
 import { Client, statementsIn } from "./client.js";
+import { checkIdleBorder } from "./idle-border.js";
 import { NativeConnection } from "./native.js";
+import { hangProgram, killReplicaThread, stallPrograms } from "./program-faults.js";
 import { readRecently } from "./recent-reader.js";
 import { serveBesideSickReplica } from "./sick-replica.js";
 import type { Stage } from "./stage.js";
@@ -43,7 +46,8 @@ function serveClients(stage: Stage): Promise<void> {
     await untilMended(world, reach);
     if (stage.dice.decide("leavesOneBehind", 0.3)) await leaveBehind(stage, clients[0]!);
     await untilQuestionsExpire(stage);
-    await serveBesideSickReplica(stage, clients);
+    if (stage.dice.decide("programHangs", 0.05)) await hangProgram(stage, clients[0]!);
+    else await serveBesideSickReplica(stage, clients);
     await untilMended(world, reach);
     await untilQuestionsExpire(stage);
     stage.isCalm = true;
@@ -54,6 +58,7 @@ function serveClients(stage: Stage): Promise<void> {
     await commit("CREATE TABLE last (a)");
     await untilMended(world, reach);
     judge(stage);
+    await checkIdleBorder(stage);
   };
   return world.run(work, () => faults.whileForming());
 }
@@ -124,14 +129,19 @@ async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void
     for (let i = 0; i < FAULTS; i += 1) {
       await world.sleep(dice.below(300));
       if (dice.chance(0.3) && injects("workers die, and the lock is lost")) await harass(stage);
-      await (stage.statements.areSmall && dice.decide("delaysCommits", 0.4)
-        ? faults.delayCommits()
-        : faults.some());
+      if (dice.decide("killsThread", 0.08)) await killReplicaThread(stage);
+      else
+        await (stage.statements.areSmall && dice.decide("delaysCommits", 0.4)
+          ? faults.delayCommits()
+          : faults.some());
     }
     isOver = true;
   };
-  const readers = stage.maxAgeMs > 0 ? world.holders.map((id) => readRecently(stage, id, () => isOver)) : [];
-  await Promise.all([disturb(), ...readers, ...clients.map(work)]);
+  const readers =
+    stage.maxAgeMs > 0
+      ? world.holders.map((id) => readRecently(stage, new Client(stage, CLIENTS + id), id, () => isOver))
+      : [];
+  await Promise.all([disturb(), stallPrograms(stage, () => isOver), ...readers, ...clients.map(work)]);
 }
 
 /** For a while, workers die, and the leader keeps taking the lock away without telling its holder. */

@@ -13,12 +13,25 @@ export const LASTING_FAULTS = [
   "a clock stays wrong",
 ] as const;
 
+export const HANGS = [
+  "a program hangs in exclusively",
+  "a program hangs in a transaction",
+  "a program hangs with work for lead",
+  "a leader's program hangs, and holds nothing",
+] as const;
+
 export const SQL_SITUATIONS = [
   ...LASTING_FAULTS,
+  ...HANGS,
   ...SHAPE_SITUATIONS,
   ...FAULT_SITUATIONS,
   ...MACHINE_SITUATIONS,
   ...ARCHIVE_SITUATIONS,
+  "a program stalls for milliseconds",
+  "a program stalls for seconds",
+  "a replica's thread dies with calls in flight",
+  "a replica is idle",
+  "a read runs in the program's thread",
   "a read runs in place",
   "a read runs in a worker",
   "transactions share an entry",

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import type { StateId } from "../../../src/database/blocks/blocks.js";
 import { post, programOf } from "../../../src/database/border-for-tests.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
+import type { ProgramSide } from "../../../src/database/program/program-side.js";
 import type { RemoteConnection } from "../../../src/database/program/remote-connection.js";
 import type { Context } from "../../../src/database/replica/sessions/context.js";
 import { Sessions } from "../../../src/database/replica/sessions/sessions.js";
@@ -11,7 +12,7 @@ import type { ThreadPlatform } from "../../../src/database/replica/workers/port.
 import { SimulatedThreads } from "../../../src/database/replica/workers/threads-for-tests.js";
 import type { InPlace } from "../../../src/database/tasks/in-place.js";
 import type { Ran, Run } from "../../../src/database/tasks/messages.js";
-import { Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
+import { type Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import type { HranaService } from "../../../src/sql/hrana/service.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
 import { ArchiveCheck } from "../../archive/archive-check.js";
@@ -21,16 +22,16 @@ import { drawShape } from "../cluster-shape.js";
 import { Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
 import { watchMachine } from "../machine-checks.js";
 import { tinySizes } from "../tiny-sizes.js";
+import { BorderWatch } from "./border-watch.js";
 import { FinalReads } from "./final-reads.js";
 import { History } from "./history.js";
 import { drawImportedFile } from "./imported-file.js";
+import { CRASHED, ProgramThread } from "./program-thread.js";
 import { type Situation, SQL_SITUATIONS } from "./situations.js";
 import { Statements } from "./statements.js";
 import { WATCHED_VIEW, Watchers } from "./watchers.js";
 
-/** The code of a call whose process has ended. */
-export const CRASHED = "CRASHED";
-/** That of a call whose client has not waited for the answer. */
+/** The code of a call whose client has not waited for the answer. */
 export const GONE = "GONE";
 /** That of a statement which its client has interrupted. */
 export const INTERRUPTED = "INTERRUPTED";
@@ -50,9 +51,16 @@ const OF_FAULTS = [
 
 /** One life of a replica. */
 export interface Server {
+  readonly id: number;
+  readonly program: ProgramSide;
+  readonly thread: ProgramThread;
+  readonly border: BorderWatch;
+  /** The calls of `whileAlive` that have begun, and not settled. */
+  readonly unanswered: ReadonlySet<unknown>;
   readonly client: TestClient;
   exclusively(work: (client: TestClient) => Promise<void>): Promise<void>;
   connect(): RemoteConnection;
+  /** Makes a call of the program, once its thread runs. */
   whileAlive<T>(call: () => Promise<T>): Promise<T>;
   readonly context: Context;
   killWorker(): void;
@@ -138,27 +146,47 @@ export class Stage {
       ...TIMEOUTS,
       maxAgeMs: this.maxAgeMs,
     });
-    const program = programOf(life, { sessions, threads, limits: LIMITS });
-    this.#watchInPlace(sessions.context.inPlace);
-    this.#watchInPlace(program.quickReads.inPlace);
-    this.finalReads.watch(life, sessions.context);
+    const thread = new ProgramThread(world, life, dice.fork("program"));
+    const program = programOf(life, {
+      sessions,
+      threads,
+      limits: LIMITS,
+      clock: thread,
+      channel: thread.channel,
+      died: thread.replicaDied,
+    });
+    this.#watchInPlace(sessions.context.inPlace, "a read runs in place");
+    this.#watchInPlace(program.quickReads.inPlace, "a read runs in the program's thread");
+    this.finalReads.watch(life, sessions.context, program.quickReads);
     let unreportedKills = 0;
     replica.on("fault", ({ text, error }) => {
       if (error === undefined) return;
       unreportedKills -= 1;
       if (unreportedKills < 0) world.fail(new Error(`staysWell: ${text}`, { cause: error }));
     });
+    const unanswered = new Set<unknown>();
+    const whileAlive = <T>(call: () => Promise<T>): Promise<T> =>
+      thread.call(() => {
+        unanswered.add(call);
+        return call().finally(() => unanswered.delete(call));
+      });
     const clientOf = (service: Pick<HranaService, "answer">): TestClient =>
-      new TestClient((path, body, gone) => whileAlive(life, () => post(service, path, body, gone)));
+      new TestClient((path, body, gone) => whileAlive(() => post(service, path, body, gone)));
+    const untilRunning = (): Promise<void> => new Promise((resolve) => thread.run(() => resolve()));
     const client = clientOf(program.service);
     if (!life.isWitness) this.watchers.addTo(life, program.replica, client);
     return {
+      id: life.id,
+      program,
+      thread,
+      border: new BorderWatch(life, thread, program.replica),
+      unanswered,
       client,
       context: sessions.context,
       exclusively: (work) =>
-        whileAlive(life, () => program.exclusive.run((shared) => work(clientOf(shared)))),
+        thread.call(() => program.exclusive.run((shared) => work(clientOf(shared)).finally(untilRunning))),
       connect: () => program.connect({}),
-      whileAlive: (call) => whileAlive(life, call),
+      whileAlive,
       killWorker: () => {
         if (threads.count === 0) return;
         this.reach("a worker is killed");
@@ -204,21 +232,14 @@ export class Stage {
       this.reach("a statement fails, and still commits");
   }
 
-  #watchInPlace(inPlace: InPlace): void {
+  #watchInPlace(inPlace: InPlace, situation: Situation): void {
     const runNow = inPlace.runNow.bind(inPlace);
     inPlace.runNow = (task, snapshot) => {
       const result = runNow(task, snapshot);
       if (result === null) return null;
       this.history.noteRun(task, result, snapshot.id, null);
-      this.reach("a read runs in place");
+      this.reach(situation);
       return result;
     };
   }
-}
-
-function whileAlive<T>({ process, ended }: PageLife, call: () => Promise<T>): Promise<T> {
-  const crashed = ended.then(() =>
-    Promise.reject(new Failure({ code: CRASHED, message: "its process has ended" })),
-  );
-  return process.isAlive ? Promise.race([crashed, call()]) : crashed;
 }

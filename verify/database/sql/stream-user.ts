@@ -6,7 +6,8 @@ import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-fo
 import { trace } from "../../search/current-run.js";
 import { isSqlError, marked, type Transaction } from "./history.js";
 import { failed, resultOf } from "./native.js";
-import { CRASHED, GONE, type Stage, TIMEOUTS } from "./stage.js";
+import { CRASHED } from "./program-thread.js";
+import { GONE, type Stage, TIMEOUTS } from "./stage.js";
 import { COUNTERS, type Drawn, INERT_PRAGMAS, plain } from "./statements.js";
 
 export type Request =

@@ -64,13 +64,16 @@ export class Watchers {
   }
 
   async #follow(watcher: Watcher, remote: RemoteReplica): Promise<void> {
-    const { dice, world } = this.#stage;
+    const { dice } = this.#stage;
     const { process, replica } = watcher.life;
-    const dawdle = (): Promise<void> => world.sleep(dice.pick([0, 30, 100]));
+    const { clock } = remote;
+    const sleep = (ms: number): Promise<void> =>
+      new Promise((resolve) => clock.at(clock.now() + ms, resolve));
+    const dawdle = (): Promise<void> => sleep(dice.pick([0, 30, 100]));
     const query = (): Promise<unknown> => watcher.read().then((rows) => dawdle().then(() => rows));
     let tables = dice.chance(0.1) ? null : [watcher.table];
     this.#all.push(watcher);
-    for (; process.isAlive && replica.isOpen; await world.sleep(100)) {
+    for (; process.isAlive && replica.isOpen; await sleep(100)) {
       try {
         for await (watcher.last of watch(remote, query, tables, undefined)) await dawdle();
       } catch (error) {

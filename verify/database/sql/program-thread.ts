@@ -1,0 +1,133 @@
+// The program's thread of one life of a replica: its clock, and its channel to the replica's thread. It pauses and ends
+// with its process, but it can also stall by itself, and outlive the replica's thread.
+import type { ChannelEnd, Delivery } from "../../../src/library/threads/thread-port.js";
+import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
+import type { Task } from "../../../src/testing/virtual/event-queue.js";
+import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
+import type { Dice } from "../../dice.js";
+
+/** The code of a call whose process has ended. */
+export const CRASHED = "CRASHED";
+const MAX_DELAY_MS = 5;
+
+/** One direction of the channel. Like a real port, it copies, and keeps the order. */
+class Lane implements ChannelEnd {
+  readonly #sender: ProcessLife;
+  readonly #receiver: ProcessLife;
+  readonly #dice: Dice;
+  readonly #queue: (() => void)[] = [];
+  #receive = (_delivery: Delivery): void => {};
+  /** It sees each delivery set out, and may return what to check once that has arrived. */
+  onPost = (_delivery: Delivery): (() => void) | null => null;
+
+  constructor(sender: ProcessLife, receiver: ProcessLife, dice: Dice) {
+    this.#sender = sender;
+    this.#receiver = receiver;
+    this.#dice = dice;
+  }
+
+  readonly on = (_event: "message", listener: (delivery: Delivery) => void): void => {
+    this.#receive = listener;
+  };
+
+  readonly postMessage = (delivery: Delivery, transfer: ArrayBuffer[]): void => {
+    if (!this.#sender.isAlive) return;
+    const copy = transfer.length === 0 ? structuredClone(delivery) : structuredClone(delivery, { transfer });
+    const onArrival = this.onPost(copy);
+    this.enqueue(() => {
+      this.#receive(copy);
+      onArrival?.();
+    });
+  };
+
+  enqueue(arrive: () => void): void {
+    const delayMs = this.#dice.next() * (this.#dice.chance(0.03) ? MAX_DELAY_MS : 0.1);
+    this.#queue.push(arrive);
+    this.#receiver.after(delayMs, () => this.#queue.shift()!());
+  }
+}
+
+export class ProgramThread extends ProcessLife {
+  readonly #world: PageCluster;
+  readonly #life: PageLife;
+  /** For each call in flight, the function that rejects it. */
+  readonly #calls = new Set<(error: Error) => void>();
+  #stalls = 0;
+  #outlivesReplica = false;
+  #onDeath = (_error: Error): void => {};
+  readonly replicaDied = new Promise<Error>((resolve) => {
+    this.#onDeath = resolve;
+  });
+  readonly inbound: Lane;
+  readonly outbound: Lane;
+
+  constructor(world: PageCluster, life: PageLife, dice: Dice) {
+    super(world.time.queue, dice, 1, life.process.now() + dice.pick([-60_000, -300, 300, 60_000]));
+    this.#world = world;
+    this.#life = life;
+    this.inbound = new Lane(life.process, this, dice);
+    this.outbound = new Lane(this, life.process, dice);
+    // Otherwise its microtasks could be left over when a stall begins.
+    this.awaited = 1;
+    void life.ended.then(() => this.#outlivesReplica || this.die());
+  }
+
+  /** The program's end, and the replica's. */
+  get channel(): [ChannelEnd, ChannelEnd] {
+    return [
+      { on: this.inbound.on, postMessage: this.outbound.postMessage },
+      { on: this.outbound.on, postMessage: this.inbound.postMessage },
+    ];
+  }
+
+  override wallNow(): number {
+    return this.#life.process.wallNow();
+  }
+
+  override admits(task: Task): boolean {
+    const { process } = this.#life;
+    if (this.#outlivesReplica || (process.isAlive && !process.isPaused)) return super.admits(task);
+    process.run(() => this.run(() => task.run?.(task)));
+    return false;
+  }
+
+  override die(): void {
+    super.die();
+    for (const reject of this.#calls) reject(crashed());
+  }
+
+  /** Makes the call as soon as this thread runs. It fails with `CRASHED` if the process ends first. */
+  call<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      if (!this.isAlive || !(this.#life.process.isAlive || this.#outlivesReplica)) throw crashed();
+      this.#calls.add(reject);
+      this.run(
+        () =>
+          void work()
+            .then(resolve, reject)
+            .then(() => this.#calls.delete(reject)),
+      );
+    });
+  }
+
+  /** Runs no deliveries, timers or new calls until `meanwhile` has ended. */
+  async stall(meanwhile: () => Promise<void>): Promise<void> {
+    this.#stalls += 1;
+    this.isPaused = true;
+    await meanwhile();
+    this.#stalls -= 1;
+    if (this.#stalls === 0) this.resume();
+  }
+
+  /** The program gets what was sent before, then learns of the death, and runs until `die`. */
+  killReplica(): void {
+    this.#outlivesReplica = true;
+    this.#world.kill(this.#life.id);
+    this.inbound.enqueue(() => this.#onDeath(new Error("it was killed")));
+  }
+}
+
+function crashed(): Failure {
+  return new Failure({ code: CRASHED, message: "its process has ended" });
+}
