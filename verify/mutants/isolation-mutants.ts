@@ -97,8 +97,8 @@ const OF_DATABASE: readonly Mutant[] = [
     name: "fence with maxAgeMs",
     what: "a replica stays fresh after an unknown commit",
     file: "src/database/replica/sessions/context.ts",
-    find: "&& !this.needsFence",
-    replace: "",
+    find: "this.needsFence ? Number.NEGATIVE_INFINITY",
+    replace: "false ? Number.NEGATIVE_INFINITY",
     caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {

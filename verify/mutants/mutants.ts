@@ -3,6 +3,7 @@
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
 import { ARCHIVE_MUTANTS } from "./archive-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
+import { BORDER_MUTANTS } from "./border-mutants.js";
 import { CLIENT_MUTANTS } from "./client-mutants.js";
 import { DATABASE_MUTANTS } from "./database-mutants.js";
 import { DEPLOY_MUTANTS } from "./deploy-mutants.js";
@@ -59,6 +60,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DATABASE_MUTANTS,
   ...ENGINE_MUTANTS,
   ...PAGE_MUTANTS,
+  ...BORDER_MUTANTS,
   ...ARCHIVE_MUTANTS,
   ...ISOLATION_MUTANTS,
 ];

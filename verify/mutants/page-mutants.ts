@@ -282,8 +282,8 @@ const SQL_BUGS: readonly Mutant[] = [
     name: "pages too old",
     what: "a replica stays fresh for ten times maxAgeMs",
     file: "src/database/replica/sessions/freshness.ts",
-    find: "< this.#asOf + this.#maxAgeMs",
-    replace: "< this.#asOf + 10 * this.#maxAgeMs",
+    find: "? this.#asOf + this.#maxAgeMs",
+    replace: "? this.#asOf + 10 * this.#maxAgeMs",
     caughtBy: { tests: "src/database/round-trips.test.ts" },
   },
   {
@@ -297,9 +297,9 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "pages watch late",
     what: "a live query takes a commit during its run as seen",
-    file: "src/database/replica/sessions/next-change.ts",
-    find: "seen = version;",
-    replace: "seen = replica.isReadable ? pages.current.version : version;",
+    file: "src/database/program/live-query.ts",
+    find: "interest = next;",
+    replace: "interest = { ...next, seen: shared.read().snapshot?.version ?? next.seen };",
     caughtBy: { search: "database", check: "missesNoCommit" },
   },
   {
