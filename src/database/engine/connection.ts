@@ -17,6 +17,7 @@ import type { MemoryAccount } from "./memory-budget.js";
 import { valuesOrNulls } from "./optional-arguments.js";
 import type { Prepared } from "./prepared.js";
 import { RowCollector } from "./row-collector.js";
+import { checkSchemaFunctions } from "./schema-functions.js";
 import { headOf, meansOn, withBackticks } from "./sql-text.js";
 import { STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
 import { Draft, type View } from "./views.js";
@@ -31,6 +32,8 @@ export type Mode = "ordinary" | "readOnly" | "prisma";
 export interface Conditions {
   readonly mode: Mode;
   readonly doubleQuotedText?: boolean | undefined;
+  /** The functions that the main schema must not come to use, in lower case, each with the text of its refusal. */
+  readonly barredFromSchema?: ReadonlyMap<string, string> | undefined;
   /** For the rows. */
   readonly mostBytes: number;
   readonly memory?: MemoryAccount | undefined;
@@ -217,6 +220,8 @@ export class Connection {
     const writes = !prepared.isReadOnly && facts.verb !== "PRAGMA";
     if (writes && conditions.mode === "readOnly")
       throw sqliteError(Code.READONLY, "attempt to write in a read-only transaction");
+    if (conditions.barredFromSchema !== undefined && facts.tables.has("sqlite_master"))
+      checkSchemaFunctions(query.sql, conditions.barredFromSchema);
     if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)
       checkDrop(this.handle, facts.droppedTable);
     prepared.bind((query.hasOptionalArguments ? valuesOrNulls : valuesFor)(prepared.parameters, query));

@@ -1,0 +1,38 @@
+// One connection to an empty database in memory, without a replica or threads.
+import assert from "node:assert/strict";
+import { NO_ARGUMENTS } from "../../sql/queries/arguments.js";
+import type { Result } from "../../sql/queries/results.js";
+import { FIRST_ID } from "../blocks/blocks.js";
+import { Overlay } from "../blocks/changes/overlay.js";
+import { ScratchFile } from "../blocks/files/scratch-file.js";
+import { PAGE_SIZES } from "../blocks/sizes.js";
+import { Connection } from "./connection.js";
+import { Engine } from "./engine.js";
+import { sqliteModule } from "./sqlite-module.js";
+import { NEW_STREAM } from "./stream-values.js";
+import { Draft } from "./views.js";
+
+/** Returns the function that runs a statement. */
+export function connectForTests(): (
+  sql: string,
+  barredFromSchema?: ReadonlyMap<string, string>,
+) => Result["rows"] {
+  const disk = { openTemporary: (): never => assert.fail("this test has no disk") };
+  const source = { readBlock: (): never => assert.fail("the base has no block") };
+  const engine = new Engine(sqliteModule(), {
+    wallNow: () => 0,
+    fillRandom: (bytes) => bytes.fill(0),
+    openScratch: () => new ScratchFile(disk, PAGE_SIZES),
+  });
+  const draft = new Draft(
+    "draft",
+    new Overlay(source, { id: FIRST_ID, size: 0, version: 0 }, disk, PAGE_SIZES),
+  );
+  const connection = new Connection(engine, draft, false);
+  connection.lend(draft, NEW_STREAM);
+  return (sql, barredFromSchema) =>
+    connection.execute(
+      { ...NO_ARGUMENTS, sql, wantsRows: true },
+      { mode: "ordinary", mostBytes: 1 << 20, barredFromSchema, interruption: () => null },
+    ).rows;
+}
