@@ -52,6 +52,8 @@ export const SINCE = {
   finalRefusals: 9,
   /** The database's write lock carries the latest time that SQL has had. */
   timeWithLock: 9,
+  /** The database's schema may use the functions for vectors. */
+  vectors: 9,
 } as const;
 
 /** The first release with each version. */

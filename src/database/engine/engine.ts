@@ -3,6 +3,7 @@
 import { Code } from "./codes.js";
 import { Instance } from "./instance.js";
 import { LibsqlFunctions } from "./libsql-functions.js";
+import { VectorFunctions } from "./vector-functions.js";
 import { type EngineHost, Vfs } from "./vfs.js";
 import type { Pointer, WasmModule } from "./wasm.js";
 
@@ -31,6 +32,7 @@ export interface Hooks {
 export class Engine {
   readonly instance: Instance;
   readonly vfs: Vfs;
+  readonly vectors: VectorFunctions;
   /** By connection. */
   readonly hooks = new Map<Pointer, Hooks>();
   /** All connections share them, because function pointers are never freed. */
@@ -44,6 +46,7 @@ export class Engine {
     instance.api.sqlite3_initialize();
     this.instance = instance;
     this.vfs = new Vfs(instance, host);
+    this.vectors = new VectorFunctions(instance, this.vfs);
     this.out = instance.allocate(8);
     const functions = new LibsqlFunctions(instance, isInPlace);
     this.callbacks = {

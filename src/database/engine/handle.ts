@@ -8,6 +8,7 @@ import { Code, sqliteError } from "./codes.js";
 import { COUNTERS, type Engine, type Hooks } from "./engine.js";
 import { Prepared } from "./prepared.js";
 import { isBlank } from "./sql-text.js";
+import { withVectorAdvice } from "./vector-functions.js";
 import type { VfsFile } from "./vfs.js";
 import type { CApi, Pointer } from "./wasm.js";
 
@@ -37,6 +38,7 @@ export class Handle {
       this.check(code);
       this.#addFunction("regexp", 2, FUNCTION_FLAGS | DETERMINISTIC);
       this.#addFunction("uuid", 0, FUNCTION_FLAGS);
+      this.check(engine.vectors.addTo(this.db, FUNCTION_FLAGS | DETERMINISTIC));
       // This build's defaults are those for browsers. On a file with other pages, VACUUM would convert them.
       if (file.size === 0) this.rows("PRAGMA page_size = 4096");
       this.rows("PRAGMA temp_store = FILE");
@@ -118,7 +120,10 @@ export class Handle {
     this.isBroken ||= failure !== null || code === Code.NOMEM;
     if (failure !== null) return errorOfFile(failure.thrown);
     if (code === Code.OK || code === Code.ROW || code === Code.DONE) return null;
-    return sqliteError(code, this.engine.instance.textAt(this.api.sqlite3_errmsg(this.db))!);
+    return sqliteError(
+      code,
+      withVectorAdvice(this.engine.instance.textAt(this.api.sqlite3_errmsg(this.db))!),
+    );
   }
 
   /** Rolls back an open transaction. Finalize all statements first. */

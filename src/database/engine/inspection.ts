@@ -12,6 +12,7 @@ import { PAGE_SIZES } from "../blocks/sizes.js";
 import { Engine } from "./engine.js";
 import { Handle } from "./handle.js";
 import { firstTokens, unquoted } from "./sql-text.js";
+import { needsVectorIndex } from "./vector-functions.js";
 import type { WasmModule } from "./wasm.js";
 
 /** `adopt` also makes it the database of a new cluster. */
@@ -72,7 +73,9 @@ function checkUsable(handle: Handle): void {
   const called = tableFunctionsIn(handle);
   // A table that was dropped is missing in every SQLite, and the program has lived with that.
   const isLack = ({ message }: SqlError): boolean =>
-    LACKING.test(message) || called.has(MISSING_TABLE.exec(message)?.[1]?.toLowerCase() ?? "");
+    LACKING.test(message) ||
+    needsVectorIndex(message) ||
+    called.has(MISSING_TABLE.exec(message)?.[1]?.toLowerCase() ?? "");
   for (const [type, name] of objects as [string, string][]) {
     const lack = errorsOfUsing(handle, name).find(isLack);
     if (lack === undefined) continue;

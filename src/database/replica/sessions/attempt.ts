@@ -9,6 +9,7 @@ import type { TaskClient } from "../../tasks/signals.js";
 import type { Outcome, Proposal } from "../pages/proposing/commit.js";
 import type { Thread } from "../workers/thread.js";
 import type { Context } from "./context.js";
+import { VectorGate } from "./vector-gate.js";
 
 /** The entry has not been applied, and never will be. */
 export class Skipped extends SqlError {
@@ -34,6 +35,7 @@ export interface Turn {
 
 export class Attempt {
   readonly #context: Context;
+  readonly #vectors: VectorGate;
   /** This names the draft, and also the next state if the draft is committed. */
   readonly id: StateId;
   /** This was the applied state when the attempt began. It stays pinned until `end`. */
@@ -55,6 +57,7 @@ export class Attempt {
   /** `home` is the worker that has the stream's temporary objects, if any. Call `end` in any case. */
   constructor(context: Context, home: Thread | null) {
     this.#context = context;
+    this.#vectors = new VectorGate(context);
     this.id = context.replica.options.randomHex(ID_BYTES);
     this.#pinned = context.pages.pin();
     this.#ahead = context.chain.ahead;
@@ -72,7 +75,7 @@ export class Attempt {
     const ahead = this.#hasRun ? [] : this.#ahead;
     this.#hasRun = true;
     const running = this.thread.run(
-      { kind: "run", snapshot: this.#pinned, draft: this.id, ahead, tasks },
+      { kind: "run", snapshot: this.#pinned, draft: this.id, ahead, tasks: this.#vectors.restrict(tasks) },
       clients,
     );
     if (!clients.some(({ isUnlimited }) => isUnlimited)) return running;
@@ -115,6 +118,7 @@ export class Attempt {
 
   async #commitAlone(proposal: Proposal): Promise<void> {
     const { gate, pages } = this.#context;
+    if (this.#vectors.isInDoubt && !(await this.#vectors.confirm())) throw new Skipped();
     const exclusion = gate.exclusionFor({ base: this.base.id });
     const outcome = await pages.commit(proposal);
     if (exclusion !== null && ["applied", "unknown"].includes(outcome.kind)) exclusion.mayHaveWritten = true;

@@ -1,0 +1,13 @@
+// Bugs in the vectors of `openDatabase`. Each has a test with its name.
+import type { Mutant } from "./mutant.js";
+
+export const VECTOR_MUTANTS: readonly Mutant[] = [
+  {
+    name: "vectors before the upgrade",
+    what: "the schema may use functions that an older replica lacks",
+    file: "src/database/replica/sessions/vector-gate.ts",
+    find: 'if (allKnow(this.#context.replica.roster, "vectors")) return tasks;',
+    replace: "if (this.#isVersionKnown) return tasks;",
+    caughtBy: { tests: "src/database/vectors.test.ts" },
+  },
+];
