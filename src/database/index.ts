@@ -6,6 +6,17 @@ export { extractDatabase } from "./extract-database.js";
 export { openDatabase } from "./open-database.js";
 export type { DatabaseOptions, ExclusiveConnection, ReplicatedDatabase } from "./program/api.js";
 export type {
+  BetterSqlite3Module,
+  SyncAggregate,
+  SyncColumn,
+  SyncDatabase,
+  SyncFunctionOptions,
+  SyncOptions,
+  SyncRunResult,
+  SyncStatement,
+  SyncTransaction,
+} from "./program/better-sqlite3/api.js";
+export type {
   Sqlite3Callback,
   Sqlite3Database,
   Sqlite3Error,

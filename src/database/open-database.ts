@@ -19,6 +19,7 @@ import { checkReplicaOptions, OPTIONS, type OptionsOfReplica, splitOptions } fro
 import { ProgramSide } from "./program/program-side.js";
 import { RemoteReplica, type ReplicaHost } from "./program/remote-replica.js";
 import { startInThread } from "./program/replica-thread.js";
+import { syncAccessOf } from "./program/sync/node-sync.js";
 import { NODE_HOST } from "./tasks/node-host.js";
 import { slowLogOf } from "./tasks/observations.js";
 
@@ -68,7 +69,7 @@ function start(
   const shared = new SharedState();
   const memory = processBudget().newPart();
   const module = sqliteModule();
-  const host = startHost({
+  const setup: Setup = {
     ...checked,
     sql,
     module,
@@ -76,7 +77,8 @@ function start(
     clock: readClock(),
     words: shared.words,
     budget: memory.shared,
-  });
+  };
+  const host = startHost(setup);
   void host.died?.then(() => memory.forfeit());
   const readings = firstReadings(checked.replica);
   const replica = new RemoteReplica(
@@ -100,5 +102,6 @@ function start(
     void program.close();
     throw error;
   }
-  return { database: facadeOf(program, checked.isLone), isOpen: () => replica.isOpen };
+  const sync = syncAccessOf(program, setup, host.takeDelivery);
+  return { database: facadeOf(program, sync, checked.isLone), isOpen: () => replica.isOpen };
 }

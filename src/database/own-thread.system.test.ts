@@ -141,13 +141,15 @@ test("the port serves while the program is blocked, and a database that is close
   const output = await runProgram(`
     const network = { async open() {}, connect() {}, disconnect() {}, send() {}, async close() {} };
     const own = openDatabase({ dataDir: "data", id: 1, members: { 1: "a" }, network, idleTransactionMs: 50 });
-    own.exclusively(() => new Promise(() => new own.sqlite3.Database("synod").exec("BEGIN IMMEDIATE", () => own.close())));
+    const connection = new own.sqlite3.Database("synod");
+    own.exclusively(() => new Promise(() => connection.exec("BEGIN IMMEDIATE", () => own.close())));
     openDatabase({ dataDir: "program.cjs" }).on("fault", () => {});
     const database = openDatabase({ dataDir: ":memory:" });
     database.listen({ address: "127.0.0.1:${await freePort()}", authToken: "${TOKEN}" }).then(({ url }) => {
       const request = { method: "POST", headers: { authorization: "Bearer ${TOKEN}" }, body: '{"requests":[{"type":"sequence","sql":"CREATE TABLE t (a)"}]}' };
       const client = "fetch(...JSON.parse(process.argv[1])).then((answer) => answer.text()).then(console.log)";
-      require("node:child_process").execFileSync(process.execPath, ["-e", client, JSON.stringify([url + "/v2/pipeline", request])], { stdio: "inherit" });
+      const words = ["-e", client, JSON.stringify([url + "/v2/pipeline", request])];
+      require("node:child_process").execFileSync(process.execPath, words, { stdio: "inherit" });
       return database.close();
     });`);
   assert.match(output, /"type":"ok"/);

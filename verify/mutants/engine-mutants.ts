@@ -136,8 +136,8 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "engine stale failure",
     what: "a write without an entry is answered from a state that may be old",
-    file: "src/database/replica/sessions/writers.ts",
-    find: "this.#context.position !== base.id",
+    file: "src/database/replica/sessions/attempt.ts",
+    find: "this.#context.position !== this.base.id",
     replace: "false",
     caughtBy: { tests: SESSIONS },
   },

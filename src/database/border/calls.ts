@@ -10,6 +10,7 @@ import type { SharedFile } from "../blocks/sharing/link.js";
 import type { StreamValues } from "../engine/stream-values.js";
 import type { SqlCounts } from "../tasks/observations.js";
 import type { SentPipeline } from "./sent-pipeline.js";
+import type { SyncCalls } from "./sync-calls.js";
 
 /** The Hrana service behind `database.fetch`. The replica's thread numbers the others. */
 export const OWN_SERVICE = 0;
@@ -106,7 +107,7 @@ export interface SqlMeasurements {
 }
 
 /** A call with an `id` can be aborted. */
-export interface ReplicaCalls extends ControlCalls {
+export interface ReplicaCalls extends ControlCalls, SyncCalls {
   noteClock(reading: ClockReading): void;
   noteEnvironment(variables: Readonly<Record<string, string | undefined>>): void;
   noteLeaderWork(hasAny: boolean): void;

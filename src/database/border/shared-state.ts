@@ -7,8 +7,9 @@ export interface PublishedState {
   readonly isOpen: boolean;
   readonly leadingBallot: number;
   readonly appliedUpTo: number;
-  /** As `Context` has it. */
+  /** These two are as `Context` has them. */
   readonly busyCalls: number;
+  readonly needsFence: boolean;
   /** The applied state. It is null while the program's thread must not read by itself. */
   readonly snapshot: Snapshot | null;
   /** Until then, a read of the snapshot needs no catch-up. */
@@ -32,11 +33,12 @@ const Field = {
   size: 8,
   idHigh: 9,
   idLow: 10,
+  needsFence: 11,
 } as const;
 const FIELDS = Object.keys(Field).length;
 
 /** The places of the 32-bit words. `sequence` counts the states that have been published. */
-const Word = { signsOfLife: 0, sequence: 1, slots: 2 } as const;
+const Word = { signsOfLife: 0, sequence: 1, rings: 2, turnActivity: 3, revokedTurns: 4, slots: 5 } as const;
 const SLOT_WORDS = 2 * FIELDS;
 
 function slotOf(sequence: number): number {
@@ -62,6 +64,39 @@ export class SharedState {
 
   giveSignOfLife(): void {
     Atomics.add(this.words, Word.signsOfLife, 1);
+  }
+
+  /** It changes after each delivery to the program, and as long as the replica's thread lives. */
+  get rings(): number {
+    return Atomics.load(this.words, Word.rings);
+  }
+
+  ring(): void {
+    Atomics.add(this.words, Word.rings, 1);
+    Atomics.notify(this.words, Word.rings);
+  }
+
+  /** Blocks this thread while `rings` has the value `seen`. */
+  sleepUntilRing(seen: number, maxMs: number): void {
+    Atomics.wait(this.words, Word.rings, seen, maxMs);
+  }
+
+  /** It changes as long as the transaction of a synchronous connection runs SQL. */
+  get turnActivity(): number {
+    return Atomics.load(this.words, Word.turnActivity);
+  }
+
+  noteTurnActivity(): void {
+    Atomics.add(this.words, Word.turnActivity, 1);
+  }
+
+  /** This counts the turns of synchronous connections that were ended because they were idle. */
+  get revokedTurns(): number {
+    return Atomics.load(this.words, Word.revokedTurns);
+  }
+
+  revokeTurn(): void {
+    Atomics.add(this.words, Word.revokedTurns, 1);
   }
 
   /** Only the replica's thread calls this. */
@@ -94,6 +129,7 @@ function encode(state: PublishedState, fields: Float64Array): void {
   fields[Field.leadingBallot] = state.leadingBallot;
   fields[Field.appliedUpTo] = state.appliedUpTo;
   fields[Field.busyCalls] = state.busyCalls;
+  fields[Field.needsFence] = Number(state.needsFence);
   fields[Field.freshUntil] = state.freshUntil;
   fields[Field.wallOffsetMs] = state.wallOffsetMs;
   fields[Field.correctionMs] = state.correctionMs;
@@ -113,6 +149,7 @@ function decode(fields: Float64Array): PublishedState {
     leadingBallot: fields[Field.leadingBallot]!,
     appliedUpTo: fields[Field.appliedUpTo]!,
     busyCalls: fields[Field.busyCalls]!,
+    needsFence: fields[Field.needsFence] === 1,
     snapshot: version === 0 ? null : { id, size: fields[Field.size]!, version },
     freshUntil: fields[Field.freshUntil]!,
     wallOffsetMs: fields[Field.wallOffsetMs]!,

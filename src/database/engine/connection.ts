@@ -3,8 +3,7 @@
 import { assert } from "../../base/assert.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import type { Description } from "../../sql/hrana/responses.js";
-import { valuesFor } from "../../sql/queries/arguments.js";
-import { NO_RESULT, type Result } from "../../sql/queries/results.js";
+import type { Result } from "../../sql/queries/results.js";
 import { orError, orThrow, refused, SqlError } from "../../sql/queries/sql-error.js";
 import { ALLOW, DENY, Facts, PRAGMAS_THAT_ANSWER } from "./authorizer.js";
 import { CarriedValues } from "./carried-values.js";
@@ -14,9 +13,8 @@ import { checkDrop } from "./dropped-table.js";
 import type { Access, Counter, Engine } from "./engine.js";
 import { errorOfFile, Handle } from "./handle.js";
 import type { MemoryAccount } from "./memory-budget.js";
-import { valuesOrNulls } from "./optional-arguments.js";
 import type { Prepared } from "./prepared.js";
-import { RowCollector } from "./row-collector.js";
+import { QueryExecution } from "./query-execution.js";
 import { checkSchemaFunctions } from "./schema-functions.js";
 import { headOf, meansOn, withBackticks } from "./sql-text.js";
 import { STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
@@ -39,6 +37,19 @@ export interface Conditions {
   readonly memory?: MemoryAccount | undefined;
   /** Asked often. An error ends the statement. */
   interruption(): SqlError | null;
+}
+
+/** How a statement gets its values, and what becomes of its rows. */
+export interface Execution {
+  bind(prepared: Prepared): void;
+  collect(prepared: Prepared): void;
+}
+
+/** A query that is stepped row by row. */
+export interface OpenQuery {
+  readonly prepared: Prepared;
+  /** Returns whether there is a row. */
+  step(): boolean;
 }
 
 interface Compiled {
@@ -85,6 +96,9 @@ export class Connection {
   #active: Active | null = null;
   #reads = 0;
   #hasHiddenState = false;
+  #openQuery: Prepared | null = null;
+  /** It grows whenever the schema that this connection sees may have changed. */
+  schemaChanges = 0;
 
   /** Throws an `SqlError`, as the methods do. */
   constructor(engine: Engine, view: View, isInPlace: boolean) {
@@ -117,6 +131,12 @@ export class Connection {
   }
 
   lend(view: View, values: StreamValues): void {
+    this.see(view);
+    if (this.handle.isAutocommit) this.values.set(values);
+  }
+
+  /** For a connection that has only one client, and so keeps its values. */
+  see(view: View): void {
     this.file.wasLockRefused = false;
     if (!this.handle.isAutocommit) {
       assert(view === this.file.view, "a transaction keeps its view");
@@ -124,7 +144,6 @@ export class Connection {
     }
     this.file.view = view;
     if (this.#schemaProbe === undefined || this.file.cachedState !== view.state) this.#refreshSchema();
-    this.values.set(values);
   }
 
   /** SQLite notices another schema only when a statement runs, and by then may have refused to compile it. */
@@ -141,34 +160,86 @@ export class Connection {
     api.sqlite3_limit(db, Limit.likePattern, IN_PLACE_PATTERN_BYTES);
   }
 
-  /** A statement that throws may have committed all the same, as `INSERT OR FAIL` does. */
+  /** Like `perform`, but it returns the rows as data. */
   execute(query: Query, conditions: Conditions): Result {
-    return this.#withQuotesOfSchema(query.sql, conditions, () => {
-      const cached = this.#cache.get(query.sql);
-      if (cached === undefined && headOf(query.sql, 6) === OF_DUMPS) return NO_RESULT;
-      const compiled = cached ?? this.#compile(query.sql, conditions);
-      const outcome = orError(() => this.#run(compiled, query, conditions));
+    const execution = new QueryExecution(query, conditions, this.file.view instanceof Draft);
+    const changesRows = orError(() => this.perform(query.sql, conditions, execution));
+    if (changesRows instanceof SqlError) execution.discard();
+    return execution.result(orThrow(changesRows) ? this.values : null);
+  }
+
+  /**
+   * Returns whether the statement is one that inserts, updates or deletes. One that throws may have committed all the
+   * same, as `INSERT OR FAIL` does.
+   */
+  perform(sql: string, conditions: Conditions, execution: Execution): boolean {
+    return this.#withQuotesOfSchema(sql, conditions, () => {
+      const cached = this.#cache.get(sql);
+      if (cached === undefined && headOf(sql, 6) === OF_DUMPS) return false;
+      const compiled = cached ?? this.#compile(sql, conditions);
+      const outcome = orError(() => this.#run(compiled, sql, conditions, execution));
       compiled.prepared.reset();
       this.#noteEffects(compiled.facts);
-      if (cached === undefined) this.#keep(query.sql, compiled);
+      if (cached === undefined) this.#keep(sql, compiled);
       return orThrow(outcome);
     });
   }
 
   describe(sql: string, conditions: Conditions): Description {
+    return this.inspect(sql, conditions, ({ parameters, columns, isExplain, isReadOnly }) => ({
+      parameters: parameters.names,
+      columns,
+      isExplain,
+      isReadOnly,
+    }));
+  }
+
+  /** Only compiles the statement. */
+  inspect<T>(sql: string, conditions: Conditions, look: (prepared: Prepared) => T): T {
     const before = this.values.get();
-    const compiled = orError(() =>
-      this.#withQuotesOfSchema(sql, conditions, () => this.#compile(sql, conditions)),
+    const outcome = orError(() =>
+      this.#withQuotesOfSchema(sql, conditions, () => {
+        const compiled = this.#compile(sql, conditions);
+        const seen = orError(() => {
+          const substitute = this.#substituteFor(compiled.facts);
+          return substitute === null ? look(compiled.prepared) : this.inspect(substitute, conditions, look);
+        });
+        this.#keep(sql, compiled);
+        return orThrow(seen);
+      }),
     );
     // Compiling a pragma sets it.
     this.values.set(before);
-    const { prepared } = orThrow(compiled);
-    const { parameters, columns, isExplain, isReadOnly } = prepared;
-    prepared.finalize();
-    return { parameters: parameters.names, columns, isExplain, isReadOnly };
+    return orThrow(outcome);
+  }
+
+  /** The statement as it was compiled for the schema that this connection has seen last. */
+  cached(sql: string): Prepared | undefined {
+    return this.#cache.get(sql)?.prepared;
+  }
+
+  /** For a query that writes nothing. Until `closeQuery`, the connection must keep its view, and run nothing else. */
+  openQuery(sql: string, conditions: Conditions): OpenQuery {
+    const { prepared, facts } = this.#withQuotesOfSchema(sql, conditions, () =>
+      this.#compile(sql, conditions),
+    );
+    const step = (): boolean =>
+      orThrow(this.#forClient({ facts, conditions, prepared, reason: null }, () => prepared.step()));
+    this.#openQuery = prepared;
+    // SQLite may compile it again in the first step.
+    return {
+      prepared,
+      step: () => (prepared.isRunning ? step() : this.#withQuotesOfSchema(sql, conditions, step)),
+    };
+  }
+
+  closeQuery(): void {
+    this.#openQuery?.finalize();
+    this.#openQuery = null;
   }
 
   close(): void {
+    this.closeQuery();
     this.#forgetStatements();
     this.#schemaProbe?.finalize();
     this.handle.close();
@@ -214,23 +285,20 @@ export class Connection {
     return { prepared: orThrow(prepared), facts };
   }
 
-  #run({ prepared, facts }: Compiled, query: Query, conditions: Conditions): Result {
-    const substitute = facts.verb === "PRAGMA" ? this.#substituteFor(facts) : null;
-    if (substitute !== null) return this.execute({ ...query, sql: substitute }, conditions);
+  #run({ prepared, facts }: Compiled, sql: string, conditions: Conditions, execution: Execution): boolean {
+    const substitute = this.#substituteFor(facts);
+    if (substitute !== null) return this.perform(substitute, conditions, execution);
     const writes = !prepared.isReadOnly && facts.verb !== "PRAGMA";
     if (writes && conditions.mode === "readOnly")
       throw sqliteError(Code.READONLY, "attempt to write in a read-only transaction");
     if (conditions.barredFromSchema !== undefined && facts.tables.has("sqlite_master"))
-      checkSchemaFunctions(query.sql, conditions.barredFromSchema);
+      checkSchemaFunctions(sql, conditions.barredFromSchema);
     if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)
       checkDrop(this.handle, facts.droppedTable);
-    prepared.bind((query.hasOptionalArguments ? valuesOrNulls : valuesFor)(prepared.parameters, query));
-    const isInDraft = this.file.view instanceof Draft;
-    const collector = new RowCollector(prepared, conditions.mostBytes, conditions.memory, isInDraft);
+    execution.bind(prepared);
     const found = this.#forClient({ facts, conditions, prepared, reason: null }, () =>
-      this.#collect(prepared, query, collector),
+      execution.collect(prepared),
     );
-    if (found instanceof SqlError) collector.discard();
     if (prepared.isRunning && !prepared.isReadOnly) this.#undo(prepared);
     const changesRows = writes && OF_ROWS.includes(facts.verb);
     const { values } = this;
@@ -240,24 +308,7 @@ export class Connection {
       values.hasInserted ||= changesRows && facts.inserts;
     }
     orThrow(found);
-    const { rows, packed, bytes, memoryBytes } = collector.collected;
-    return {
-      columns: prepared.columns,
-      rows,
-      packed,
-      bytes,
-      memoryBytes,
-      changes: changesRows ? Number(values.counter("changes")) : 0,
-      rowid: changesRows ? values.counter("last_insert_rowid") : null,
-    };
-  }
-
-  #collect(prepared: Prepared, { wantsRows, stopsAtFirstRow }: Query, collector: RowCollector): void {
-    while (prepared.step()) {
-      if (!wantsRows) continue;
-      collector.add();
-      if (stopsAtFirstRow && prepared.isReadOnly) break;
-    }
+    return changesRows;
   }
 
   /** Only reads ask the budget, because no export may make a migration fail. */
@@ -276,8 +327,8 @@ export class Connection {
   }
 
   /** The statement that answers a pragma in its place, if any. */
-  #substituteFor({ pragma }: Facts): string | null {
-    if (pragma === null) return null;
+  #substituteFor({ verb, pragma }: Facts): string | null {
+    if (verb !== "PRAGMA" || pragma === null) return null;
     if (pragma.argument !== null)
       return PRAGMAS_THAT_ANSWER.has(pragma.name) ? `PRAGMA ${pragma.name}` : null;
     // This build lacks it.
@@ -302,7 +353,7 @@ export class Connection {
   }
 
   #keep(sql: string, compiled: Compiled): void {
-    if (!CACHED.includes(compiled.facts.verb) || sql.length > LONGEST_CACHED) {
+    if (!CACHED.includes(compiled.facts.verb) || sql.length > LONGEST_CACHED || this.#cache.has(sql)) {
       compiled.prepared.finalize();
       return;
     }
@@ -313,6 +364,7 @@ export class Connection {
   #forgetStatements(): void {
     for (const { prepared } of this.#cache.values()) prepared.finalize();
     this.#cache.clear();
+    this.schemaChanges += 1;
   }
 
   /** Only during `work` do the hooks apply: our own statements are neither refused nor interrupted. */

@@ -60,6 +60,11 @@ export class Handle {
     return this.api.sqlite3_get_autocommit(this.db) !== 0;
   }
 
+  /** How many rows the last insert, update or delete has changed. */
+  get changes(): number {
+    return this.api.sqlite3_changes(this.db);
+  }
+
   /** SQLite opens the database of temporary objects when a statement first names it. */
   get hasOpenedTemp(): boolean {
     return this.api.sqlite3_db_readonly(this.db, this.engine.name("temp")) >= 0;

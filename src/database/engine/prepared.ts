@@ -9,7 +9,7 @@ import type { Engine } from "./engine.js";
 import type { Instance } from "./instance.js";
 import { type CApi, type Pointer, TRANSIENT } from "./wasm.js";
 
-const Type = { integer: 1, float: 2, text: 3, blob: 4, null: 5 } as const;
+export const Type = { integer: 1, float: 2, text: 3, blob: 4, null: 5 } as const;
 const STATUS_REPREPARE = 5;
 
 interface Owner {
@@ -62,8 +62,26 @@ export class Prepared {
     return list;
   }
 
+  /** Where a column of the result comes from. All are null for an expression. */
+  originOf(index: number): Record<"column" | "table" | "database", string | null> {
+    const nameOf = (what: "origin" | "table" | "database"): string | null =>
+      this.#instance.textAt(this.#api[`sqlite3_column_${what}_name`](this.#pointer, index));
+    return { column: nameOf("origin"), table: nameOf("table"), database: nameOf("database") };
+  }
+
+  /** The SQL with these values in the place of its parameters. */
+  textWith(values: readonly StoredValue[]): string {
+    this.bind(values);
+    const content = this.#api.sqlite3_expanded_sql(this.#pointer);
+    const text = this.#instance.textAt(content);
+    this.#api.sqlite3_free(content);
+    this.reset();
+    if (text === null) throw outOfMemory();
+    return text;
+  }
+
   bind(values: readonly StoredValue[]): void {
-    for (const [i, value] of values.entries()) this.#owner.check(this.#bindOne(i + 1, value));
+    for (let i = 0; i < values.length; i += 1) this.#owner.check(this.#bindOne(i + 1, values[i]!));
   }
 
   #bindOne(index: number, value: StoredValue): number {
@@ -105,6 +123,17 @@ export class Prepared {
       }
     }
     return row;
+  }
+
+  /** A copy of one value of the row. Without `isExact`, an integer is rounded to a number. */
+  value(column: number, isExact: boolean): StoredValue {
+    const api = this.#api;
+    const type = api.sqlite3_column_type(this.#pointer, column);
+    if (type === Type.null) return null;
+    if (type === Type.integer && isExact) return api.sqlite3_column_int64(this.#pointer, column);
+    if (type === Type.integer || type === Type.float) return api.sqlite3_column_double(this.#pointer, column);
+    const length = api.sqlite3_column_bytes(this.#pointer, column);
+    return this.#copy(type, api.sqlite3_column_blob(this.#pointer, column), length);
   }
 
   /** One value of the row. Its bytes are valid until the next call into SQLite. */

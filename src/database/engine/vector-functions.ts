@@ -28,12 +28,6 @@ const LENGTH_BYTES = 4;
 const OF_INDEX =
   /^(?:(?:no such|unknown) function: libsql_vector_idx|no such table: (?:main\.)?vector_top_k)\b/i;
 
-type VectorApi = CApi &
-  Record<
-    `sqlite3_${`${"get" | "set"}_auxdata` | `value_${"blob" | "bytes" | "type"}` | `result_${"blob" | "double" | "error_nomem"}`}`,
-    (...values: number[]) => number
-  >;
-
 /** Where a vector is in SQLite's memory. A view would be detached if the next argument made that grow. */
 interface Floats {
   readonly start: Pointer;
@@ -53,14 +47,14 @@ export function withVectorAdvice(message: string): string {
 
 export class VectorFunctions {
   readonly #instance: Instance;
-  readonly #api: VectorApi;
+  readonly #api: CApi;
   readonly #free: Pointer;
   readonly #callback: Pointer;
   readonly #names: readonly Pointer[];
 
   constructor(instance: Instance, vfs: Vfs) {
     this.#instance = instance;
-    this.#api = instance.api as VectorApi;
+    this.#api = instance.api;
     this.#free = instance.functionPointer([I32], [], instance.api.free);
     this.#callback = vfs.guarded(
       3,

@@ -29,13 +29,20 @@ type WithNumbers =
   | `stmt_${"busy" | "isexplain" | "readonly" | "status"}`
   | `vfs_${"find" | "register" | "unregister"}`
   | "_wasm_db_config_ip"
+  | `column_${"database" | "origin" | "table"}_name`
+  | `${"get" | "set"}_auxdata`
+  | "aggregate_context"
+  | "changes"
   | "clear_bindings"
   | "close_v2"
   | "context_db_handle"
   | "create_function"
+  | "create_window_function"
   | "db_readonly"
   | "errmsg"
+  | "expanded_sql"
   | "finalize"
+  | "free"
   | "get_autocommit"
   | "initialize"
   | "interrupt"
@@ -45,16 +52,17 @@ type WithNumbers =
   | "progress_handler"
   | "randomness"
   | "reset"
-  | `result_${"error" | "error_code" | "text"}`
+  | `result_${"blob" | "double" | "error" | "error_code" | "error_nomem" | "null" | "text"}`
   | "set_authorizer"
   | "step"
   | "user_data"
-  | "value_text";
+  | `value_${"blob" | "bytes" | "double" | "text" | "type"}`;
 
 /** See https://sqlite.org/c3ref/funclist.html. */
 export interface CApi extends Record<`sqlite3_${WithNumbers}`, (...values: number[]) => number> {
   sqlite3_bind_int64(statement: Pointer, index: number, value: bigint): number;
   sqlite3_column_int64(statement: Pointer, index: number): bigint;
+  sqlite3_value_int64(value: Pointer): bigint;
   sqlite3_result_int64(context: Pointer, value: bigint): void;
   sqlite3_changes64(db: Pointer): bigint;
   sqlite3_total_changes64(db: Pointer): bigint;

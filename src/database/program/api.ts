@@ -6,6 +6,7 @@
 import type { EmbeddedReplica, ReplicaEvents, ReplicaOptions } from "../../library/for-products/replicas.js";
 import type { DatabaseListener, ListenOptions } from "../../sql/api/listen-options.js";
 import type { DatabaseFetch } from "../../sql/hrana/fetch-type.js";
+import type { BetterSqlite3Module, SyncDatabase, SyncOptions } from "./better-sqlite3/api.js";
 import type { Sqlite3Module } from "./sqlite3/api.js";
 import type { DatabaseWatchOptions } from "./watch-options.js";
 
@@ -63,6 +64,13 @@ export interface ReplicatedDatabase
   readonly prismaFetch: DatabaseFetch;
   /** The API of the package `sqlite3`, which Knex, Sequelize and Keyv take as their driver. */
   readonly sqlite3: Sqlite3Module;
+  /**
+   * Opens a connection with the API of better-sqlite3. A write returns when it is committed, and blocks the process
+   * until then. Throws a `TypeError` with the option `network`, and while the start needs `restore.credentials`.
+   */
+  connectSync(options?: SyncOptions): SyncDatabase;
+  /** The constructor of such connections, for libraries that take better-sqlite3 as their driver. */
+  readonly betterSqlite3: BetterSqlite3Module;
   /**
    * Calls `work` while no other replica writes, and no other call of this method runs on any replica. Use it for your
    * ORM's migrator: until it ends, statements that this process has begun meanwhile have no time limit. If this

@@ -13,6 +13,8 @@ type Work<T> = (service: SharedService) => T | PromiseLike<T>;
 export class ExclusiveWork {
   readonly #replica: RemoteReplica;
   readonly #nesting = new Nesting<SharedService>();
+  /** The program's work is running, so its statements have no time limit. */
+  isRunning = false;
 
   /** Its statements have sessions of their own, and those of the program keep their time limit meanwhile. */
   readonly prismaMigrator: Migrator = {
@@ -32,7 +34,9 @@ export class ExclusiveWork {
     let outcome: PromiseSettledResult<T>;
     let run = await this.#replica.port.ask("beginExclusive", needsConnection);
     do {
+      this.isRunning = needsConnection;
       outcome = await this.#runOnce(run!, work);
+      this.isRunning = false;
       run = await this.#end(run!, outcome.status === "fulfilled");
     } while (run !== null);
     if (outcome.status === "rejected") throw outcome.reason;

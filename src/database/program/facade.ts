@@ -5,13 +5,15 @@ import { applyPrismaMigrations } from "../../sql/migrations/prisma-migrations.js
 import { checkExclusiveWork } from "../../sql/writers/nesting.js";
 import { HOW_TO_GROW } from "../border/setup.js";
 import type { ReplicatedDatabase } from "./api.js";
+import { betterSqlite3Of, Database } from "./better-sqlite3/database.js";
 import { Listeners } from "./listeners.js";
 import { watch } from "./live-query.js";
 import type { ProgramSide } from "./program-side.js";
 import { sqlite3Of } from "./sqlite3/module.js";
+import type { SyncAccess } from "./sync/node-sync.js";
 import { checkWatch } from "./watch-options.js";
 
-export function facadeOf(program: ProgramSide, isLone: boolean): ReplicatedDatabase {
+export function facadeOf(program: ProgramSide, sync: () => SyncAccess, isLone: boolean): ReplicatedDatabase {
   const { replica, service, exclusive } = program;
   const { remote } = replica;
   const ports = new Listeners(replica);
@@ -33,6 +35,8 @@ export function facadeOf(program: ProgramSide, isLone: boolean): ReplicatedDatab
     fetch: fetchOf(service),
     prismaFetch: prismaFetchOf(service),
     sqlite3: sqlite3Of(program),
+    connectSync: (options) => new Database(sync(), options),
+    betterSqlite3: betterSqlite3Of(sync),
     async exclusively(work) {
       checkExclusiveWork(work);
       return exclusive.run((shared) => work({ fetch: fetchOf(shared) }));

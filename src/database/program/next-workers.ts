@@ -22,6 +22,27 @@ async function reject(): Promise<never> {
 
 async function skip(): Promise<void> {}
 
+function methodsOf(names: string, method: () => unknown): object {
+  return Object.fromEntries(names.split(" ").map((name) => [name, method]));
+}
+
+/** Modules set pragmas, create tables and prepare statements when they are loaded. It can be called with `new`. */
+function connectSync(): object {
+  const statement: object = {
+    ...methodsOf("pluck expand raw safeIntegers bind", () => statement),
+    ...methodsOf("run get all iterate columns", refuse),
+  };
+  const connection: object = {
+    ...methodsOf("exec function aggregate defaultSafeIntegers unsafeMode close", () => connection),
+    pragma: (sql: string) => (sql.includes("=") ? [] : refuse()),
+    prepare: () => statement,
+    transaction: () =>
+      Object.assign(() => refuse(), methodsOf("default deferred immediate exclusive", refuse)),
+  };
+  // Drizzle would take a plain object for its options.
+  return Object.setPrototypeOf(connection, connectSync.prototype);
+}
+
 /** It has every property of a database. */
 export function standIn() {
   const sqlite3 = { Database: refuse, verbose: (): object => sqlite3 };
@@ -42,6 +63,8 @@ export function standIn() {
     fetch: reject,
     prismaFetch: reject,
     sqlite3,
+    connectSync,
+    betterSqlite3: connectSync,
     watch: refuse,
     status: refuse,
     measurements: refuse,

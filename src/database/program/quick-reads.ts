@@ -23,7 +23,7 @@ import type { RemoteReplica } from "./remote-replica.js";
 /** These leave the values of their stream as they are, unless they turn out to write. */
 const READING = ["SELECT", "VALUES", "WITH"];
 /** After a larger step of the time of day, the replica compares its clock with others before a statement runs. */
-const MAX_CLOCK_STEP_MS = 500;
+export const MAX_CLOCK_STEP_MS = 500;
 
 export interface QuickReadOptions {
   readonly memory: MemoryBudget;

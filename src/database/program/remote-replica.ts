@@ -25,6 +25,8 @@ export interface ReplicaHost {
   readonly end: ChannelEnd;
   /** Resolves with the cause if its thread ends before `release`. */
   readonly died?: Promise<Error>;
+  /** Takes the next delivery without the event loop, if there is one. Only a replica in another thread has this. */
+  readonly takeDelivery?: () => object | undefined;
   /** The program's variables, if the thread has a copy that must follow them, because keys for backups are renewed. */
   environment?(): Readonly<Record<string, string | undefined>>;
   /** It is called once, when the replica is closed. */

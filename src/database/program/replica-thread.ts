@@ -1,6 +1,6 @@
 // Starts and ends the threads of replicas. B5: a thread keeps the process alive exactly while it has an open database.
 import { getDefaultResultOrder } from "node:dns";
-import { MessageChannel, Worker } from "node:worker_threads";
+import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { deleteLeftoversOf, isClusterWorker } from "../../library/for-products/files.js";
 import { clearTimeout, setTimeout, type Timer } from "../../runtime/timers.js";
 import { IN_MEMORY, type Setup, type StartMessage, type ThreadData } from "../border/setup.js";
@@ -81,6 +81,7 @@ class ReplicaThread {
     return {
       end: port1,
       died,
+      takeDelivery: () => receiveMessageOnPort(port1)?.message,
       ...(usesStore && { environment }),
       release: async () => {
         port1.close();

@@ -63,16 +63,16 @@ export class Observations {
   }
 
   noteResult(queries: readonly Query[], { timesMs, failure }: TaskResult): void {
-    for (const [i, ms] of timesMs.entries()) this.#noteStatement(queries[i]!.sql, ms);
+    for (const [i, ms] of timesMs.entries()) this.noteStatement(queries[i]!.sql, ms);
     if (failure !== null) this.noteError(failure.code);
   }
 
   /** Their thread has ended without saying which of them was running, so the first stands for all. */
   noteFatal([first]: readonly Query[], ms: number): void {
-    if (first !== undefined) this.#noteStatement(first.sql, ms);
+    if (first !== undefined) this.noteStatement(first.sql, ms);
   }
 
-  #noteStatement(sql: string, ms: number): void {
+  noteStatement(sql: string, ms: number): void {
     this.statements += 1;
     this.statementSeconds.observe(ms / 1000);
     const { slowLog } = this;

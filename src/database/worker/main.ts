@@ -5,7 +5,7 @@ import { parentPort, workerData } from "node:worker_threads";
 import { MemoryFolder } from "../blocks/files/memory-folder.js";
 import { nodeScratchDisk } from "../blocks/files/node-disk.js";
 import { openPlainFile } from "../blocks/files/plain-file.js";
-import { WorkerBlocks } from "../blocks/sharing/worker-blocks.js";
+import { askThrough, WorkerBlocks } from "../blocks/sharing/worker-blocks.js";
 import { PAGE_SIZES } from "../blocks/sizes.js";
 import { inspect } from "../engine/inspection.js";
 import { MemoryAccount } from "../engine/memory-budget.js";
@@ -18,7 +18,7 @@ import { Signals } from "../tasks/signals.js";
 
 const { module, job } = workerData as { module: WasmModule; job: Job };
 if (job.kind === "serve") {
-  const blocks = new WorkerBlocks(job.link, job.folder !== null);
+  const blocks = new WorkerBlocks(askThrough(job.link), job.folder !== null);
   const disk = job.folder === null ? new MemoryFolder() : nodeScratchDisk(job.folder);
   const host = { ...NODE_HOST, module, blocks, disk, sizes: PAGE_SIZES };
   const runner = new Runner(host, new Signals(new MemoryAccount(job.memory), job.signals));

@@ -7,6 +7,7 @@ export { pause } from "../api/waiting.js";
 export { checkReplica, firstReadings } from "../check-replica.js";
 export { REPLICA_OPTIONS } from "../node/replica-options.js";
 export { Waiters } from "../replica/calls/waiters.js";
+export { CallSignal } from "../threads/call-signal.js";
 export type { ControlCalls, ProgramCalls } from "../threads/control-calls.js";
 export { ControlServer, SNAPSHOT_KEPT_MS, snapshotExpired } from "../threads/control-server.js";
 export { providersIn, type StoreOption, withProviders } from "../threads/lent-credentials.js";

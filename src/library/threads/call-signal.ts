@@ -14,10 +14,10 @@ export class CallSignal implements CancelSignal {
     this.#listeners = this.#listeners.filter((each) => each !== listener);
   }
 
-  abort(): void {
+  abort(reason = new Error("the program has aborted the call")): void {
     if (this.aborted) return;
     this.aborted = true;
-    this.reason = new Error("the program has aborted the call");
+    this.reason = reason;
     for (const listener of this.#listeners.splice(0)) listener();
   }
 }

@@ -62,6 +62,8 @@ export class RemoteControl {
     update: (update) => this.#onUpdate(update),
     crashed: (error) => this.#fail(decodeError(error)),
     credentials: async (option) => {
+      // The delivery may have been taken within a synchronous call of the program.
+      await Promise.resolve();
       const { accessKeyId, secretAccessKey, sessionToken, expiration } =
         await this.#options.providers.get(option)!();
       return sendable("the result of credentials", {

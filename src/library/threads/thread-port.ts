@@ -14,7 +14,7 @@ type ControlItem =
 /** An array is a message, which only the port's owner understands. */
 type Item = ControlItem | unknown[];
 
-/** Others use the port of a worker too, such as `node --watch` and the modules that the program loads. */
+/** Others use the port of a worker too, such as the watch mode of Node.js and the program's modules. */
 export interface Delivery {
   readonly synodItems: readonly Item[];
 }
@@ -37,6 +37,7 @@ export interface PortOptions {
   beforeDelivery?(hasAnswer: boolean): void;
   /** What this sends comes first in the delivery. */
   beginDelivery?(): void;
+  afterDelivery?(): void;
   onMessage?(message: unknown[]): void;
   readonly errorClasses?: ErrorClasses;
 }
@@ -55,6 +56,7 @@ export class ThreadPort<Own, Other> {
   readonly #outbox: Item[] = [];
   readonly #movedBuffers: ArrayBuffer[] = [];
   #isCollecting = false;
+  #isFlushDeferred = false;
   #hasAnswer = false;
   #lastNumber = 0;
   /** This says why the other thread is gone, and is null until it is. */
@@ -64,9 +66,7 @@ export class ThreadPort<Own, Other> {
     this.#end = end;
     this.#own = own;
     this.#options = options;
-    end.on("message", (delivery) => {
-      for (const item of delivery?.synodItems ?? []) if (this.isOpen) this.#receive(item);
-    });
+    end.on("message", (delivery) => this.receive(delivery));
   }
 
   get isOpen(): boolean {
@@ -82,18 +82,37 @@ export class ThreadPort<Own, Other> {
     name: Name,
     ...values: ArgumentsOf<Other[Name]>
   ): Promise<ResultOf<Other[Name]>> {
-    return new Promise((resolve, reject) => {
-      if (!this.isOpen) throw this.#ending;
-      this.#lastNumber += 1;
-      this.post({ kind: "call", name, values: trimmed(values), number: this.#lastNumber });
-      this.#waiting.set(this.#lastNumber, { resolve, reject });
-    });
+    return new Promise((resolve, reject) => this.request(name, values, { resolve, reject }));
+  }
+
+  /** Like `ask`, for a thread that sleeps until the answer, and so cannot wait for a promise. */
+  request(name: keyof Other & string, values: unknown[], waiting: Waiting): void {
+    if (!this.isOpen) throw this.#ending;
+    this.#lastNumber += 1;
+    const number = this.#lastNumber;
+    this.post({ kind: "call", name, values: trimmed(values), number });
+    this.#waiting.set(number, waiting);
+  }
+
+  /** Delivers at once what has been sent. */
+  flush(): void {
+    if (!this.#isCollecting) return;
+    this.#options.beforeDelivery?.(this.#hasAnswer);
+    this.#isCollecting = false;
+    this.#hasAnswer = false;
+    this.#end.postMessage({ synodItems: this.#outbox.splice(0) }, this.#movedBuffers.splice(0));
+    this.#options.afterDelivery?.();
+  }
+
+  /** The port's listener calls this, and so does a thread that takes deliveries while it sleeps. */
+  receive(delivery: Partial<Delivery> | null | undefined): void {
+    for (const item of delivery?.synodItems ?? []) if (this.isOpen) this.#receive(item);
   }
 
   /** The other thread is gone. Later calls are rejected with `error`, and those that wait with `unanswered`. */
   end(error: Error, unanswered: Error = error): void {
     this.#ending ??= error;
-    for (const { reject } of this.#waiting.values()) reject(unanswered);
+    for (const waiting of this.#waiting.values()) waiting.reject(unanswered);
     this.#waiting.clear();
   }
 
@@ -101,17 +120,20 @@ export class ThreadPort<Own, Other> {
     if (!this.isOpen) return;
     if (!this.#isCollecting) {
       this.#isCollecting = true;
-      this.#options.defer(() => this.#deliver());
+      this.#deferFlush();
       this.#options.beginDelivery?.();
     }
     this.#outbox.push(item);
   }
 
-  #deliver(): void {
-    this.#options.beforeDelivery?.(this.#hasAnswer);
-    this.#isCollecting = false;
-    this.#hasAnswer = false;
-    this.#end.postMessage({ synodItems: this.#outbox.splice(0) }, this.#movedBuffers.splice(0));
+  /** A long callback may flush millions of times, and must not leave as many tasks behind. */
+  #deferFlush(): void {
+    if (this.#isFlushDeferred) return;
+    this.#isFlushDeferred = true;
+    this.#options.defer(() => {
+      this.#isFlushDeferred = false;
+      this.flush();
+    });
   }
 
   #receive(item: Item): void {

@@ -79,6 +79,21 @@ export function idleForTooLong(ms: number): SqlError {
   );
 }
 
+export function lostCommit(): SqlError {
+  return busy(
+    "the transaction has lost the write lock, or has seen a commit that got lost: nothing was written, so run the transaction again",
+  );
+}
+
+/** For the error of a script that has committed something. `SQLITE_BUSY` would invite the client to repeat it all. */
+export function afterPartOfScript(error: SqlError): SqlError {
+  if (error.code !== "SQLITE_BUSY") return error;
+  return new SqlError(
+    "SQLITE_ABORT",
+    `the script's first statements are committed, but a later one has failed: ${error.message}`,
+  );
+}
+
 export function tooBig(reason: string): SqlError {
   return new SqlError("SQLITE_TOOBIG", reason);
 }

@@ -8,6 +8,7 @@ export interface SomeReplica
   extends Pick<
     Whole,
     | "answerQuestions"
+    | "appliedUpTo"
     | "areStatesDivided"
     | "askLeader"
     | "askMember"

@@ -1,3 +1,4 @@
+// When a replica may write: it has the write lock, has caught up, and no other has written during its exclusive work.
 import { assert } from "../../base/assert.js";
 import { waitUntil } from "../../library/for-products/replicas.js";
 import { busy, type SqlError } from "../queries/sql-error.js";

@@ -15,6 +15,8 @@ export interface Timeouts {
 /** Whoever waits for a write. */
 export interface Client {
   readonly isGone: boolean;
+  /** Its turn would last until the program's thread ends it. */
+  readonly needsProgram?: boolean;
 }
 
 export interface Waiter {
@@ -84,6 +86,20 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
     );
   }
 
+  /**
+   * A turn for which the program's thread sleeps, so it comes before those that need that thread (Y2). It waits until
+   * its client is gone. Unless it `catchesUp`, the caller must check what it has read.
+   */
+  turnAhead(client: Client, catchesUp: boolean): Promise<() => void> {
+    const mark = catchesUp ? this.#gate.mark() : 0;
+    const catchingUp = catchesUp ? this.#gate.catchUpEarly() : undefined;
+    const deadline = Number.POSITIVE_INFINITY;
+    const first = this.queue.findIndex((other) => other.batch === null && other.client.needsProgram);
+    return new Promise((resolve, reject) =>
+      this.#add({ client, batch: null, mark, catchingUp, deadline, resolve, reject }, first),
+    );
+  }
+
   exclusively<T>(work: () => T | PromiseLike<T>): Promise<T> {
     // The replica whose turn it is may run a long migration.
     return this.#gate.exclusively(work, () => this.turn({ isGone: false }, Number.POSITIVE_INFINITY));
@@ -105,8 +121,9 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
     this.queue = this.queue.filter(({ client }) => !client.isGone);
   }
 
-  #add(waiter: WaitingBatch<Batch, Outcomes> | WaitingTurn): void {
-    this.queue.push(waiter);
+  #add(waiter: WaitingBatch<Batch, Outcomes> | WaitingTurn, before = -1): void {
+    if (before < 0) this.queue.push(waiter);
+    else this.queue.splice(before, 0, waiter);
     this.#watch(waiter.deadline);
     if (!this.#isRunning) void this.#run();
   }

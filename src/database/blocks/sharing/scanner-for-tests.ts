@@ -3,10 +3,10 @@ import { parentPort, workerData } from "node:worker_threads";
 import { crc32 } from "../../../base/crc32.js";
 import { blockCount, type Snapshot, Unreadable } from "../blocks.js";
 import type { BlockLink } from "./link.js";
-import { WorkerBlocks } from "./worker-blocks.js";
+import { askThrough, WorkerBlocks } from "./worker-blocks.js";
 
 const SCANS = 4;
-const blocks = new WorkerBlocks(workerData as BlockLink);
+const blocks = new WorkerBlocks(askThrough(workerData as BlockLink));
 
 function scan(snapshot: Snapshot): number | string {
   let sum = 0;

@@ -1,4 +1,4 @@
-// A worker's end of a link. It reads from shared memory and from the file, and asks the replica for the rest.
+// Blocks for a thread that may sleep. It reads from shared memory and from the file, and asks the replica for the rest.
 
 import { receiveMessageOnPort } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
@@ -10,17 +10,33 @@ import { isRetired, readShared } from "./shared-table.js";
 /** A scan gets this many blocks with each request, as after a large transaction that is not saved yet. */
 const READ_AHEAD = 32;
 
+/** It blocks the thread until the reply. */
+type AskReplica = (request: BlockRequest) => BlockReply;
+
+export function askThrough({ port, state }: BlockLink): AskReplica {
+  return (request) => {
+    Atomics.compareExchange(state, 0, LinkState.idle, LinkState.asked);
+    port.postMessage(request);
+    // The wake-up for the last request can arrive during this one.
+    while (Atomics.load(state, 0) === LinkState.asked) Atomics.wait(state, 0, LinkState.asked);
+    if (Atomics.load(state, 0) === LinkState.closed) throw released();
+    const reply = receiveMessageOnPort(port)?.message as BlockReply | undefined;
+    assert(reply !== undefined, "the reply is posted before the worker is woken");
+    return reply;
+  };
+}
+
 export class WorkerBlocks implements BlockSource {
-  readonly #link: BlockLink;
+  readonly #askReplica: AskReplica;
   readonly #isOnDisk: boolean;
   readonly #buffer = new Uint8Array(BLOCK_BYTES);
   #attached: AttachedFile | null = null;
   /** The blocks of the last reply. */
   #fetched = { version: 0, first: 0, count: 0, bytes: new Uint8Array(0) };
 
-  constructor(link: BlockLink, isOnDisk = true) {
+  constructor(askReplica: AskReplica, isOnDisk = true) {
     this.#isOnDisk = isOnDisk;
-    this.#link = link;
+    this.#askReplica = askReplica;
   }
 
   readBlock(snapshot: Snapshot, block: number): Uint8Array {
@@ -35,6 +51,11 @@ export class WorkerBlocks implements BlockSource {
     return this.#fetched.bytes.subarray(at, at + BLOCK_BYTES);
   }
 
+  close(): void {
+    this.#attached?.close();
+    this.#attached = null;
+  }
+
   #fetch(snapshot: Snapshot, first: number, most: number): void {
     const count = Math.min(most, blockCount(snapshot.size) - first);
     const reply = this.#ask({ kind: "blocks", snapshot, first, count });
@@ -46,8 +67,7 @@ export class WorkerBlocks implements BlockSource {
   #attach(): AttachedFile | null {
     if (this.#attached !== null) {
       if (!isRetired(this.#attached.memory)) return this.#attached;
-      this.#attached.close();
-      this.#attached = null;
+      this.close();
     }
     const reply = this.#ask({ kind: "file" });
     assert(reply.kind === "file", "the reply has the file");
@@ -56,14 +76,7 @@ export class WorkerBlocks implements BlockSource {
   }
 
   #ask(request: BlockRequest): BlockReply {
-    const { port, state } = this.#link;
-    Atomics.compareExchange(state, 0, LinkState.idle, LinkState.asked);
-    port.postMessage(request);
-    // The wake-up for the last request can arrive during this one.
-    while (Atomics.load(state, 0) === LinkState.asked) Atomics.wait(state, 0, LinkState.asked);
-    if (Atomics.load(state, 0) === LinkState.closed) throw released();
-    const reply = receiveMessageOnPort(port)?.message as BlockReply | undefined;
-    assert(reply !== undefined, "the reply is posted before the worker is woken");
+    const reply = this.#askReplica(request);
     if (reply.kind !== "failed") return reply;
     throw reply.reason === null ? new Error(reply.message) : new Unreadable(reply.reason, reply.message);
   }

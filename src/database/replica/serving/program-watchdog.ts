@@ -48,6 +48,8 @@ export class ProgramWatchdog {
   #check(): void {
     const replica = this.#replica;
     const context = this.#context;
+    // A program that sleeps in a synchronous call learns that this thread lives.
+    this.#shared.ring();
     const { signsOfLife } = this.#shared;
     this.#silentChecks = signsOfLife === this.#signsOfLife ? this.#silentChecks + 1 : 0;
     this.#signsOfLife = signsOfLife;

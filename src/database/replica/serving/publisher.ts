@@ -37,6 +37,7 @@ export class Publisher {
       leadingBallot,
       appliedUpTo: replica.appliedUpTo,
       busyCalls: context.busyCalls,
+      needsFence: context.needsFence,
       snapshot,
       freshUntil: programClock.toProgram(context.freshUntil),
       wallOffsetMs: OFFSET_STEP_MS * Math.round(wallOffsetMs / OFFSET_STEP_MS),

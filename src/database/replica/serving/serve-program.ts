@@ -28,6 +28,7 @@ import { Publisher } from "./publisher.js";
 import { RunningCalls } from "./running-calls.js";
 import { ServedConnection } from "./served-connection.js";
 import { Services } from "./services.js";
+import { SyncServer } from "./sync-server.js";
 
 /** Once the replica is closed, statements fail at once. The outcome of a call that still takes longer is unknown. */
 const LAST_ANSWERS_MS = 1000;
@@ -59,6 +60,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
   const watchdog = new ProgramWatchdog(replica, context, shared);
   const services = new Services(sessions, parts.limits);
   const exclusive = new ExclusiveRuns(sessions, services);
+  const sync = new SyncServer(sessions, shared);
   const migrator = prismaMigrator(sessions);
   const connections = new Map<number, ServedConnection>();
   const served = (id: number): ServedConnection => {
@@ -78,6 +80,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
     // Calls may be queued behind their transactions, and the program will not end them any more.
     for (const connection of connections.values()) connection.close();
     exclusive.close();
+    sync.close();
     try {
       await Promise.all([context.threads.close(), embedded.close(), services.closeListeners()]);
     } finally {
@@ -88,6 +91,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
 
   const calls: ReplicaCalls = {
     ...control.calls,
+    ...sync.calls,
     connect: (id, values) => void connections.set(id, new ServedConnection(sessions.connect(values))),
     use: (id, call) => running.add(served(id).use(call)),
     noteReadBehind(id) {
@@ -139,6 +143,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
       publisher.publish();
       if (hasAnswer) updates.sendIfDue();
     },
+    afterDelivery: () => shared.ring(),
   });
   control.start(port);
   return port;

@@ -43,7 +43,7 @@ export class Services {
   }
 
   openForPort(limits: ServiceLimits, url: string | undefined): number {
-    return this.add(new HranaService(this.#sessions.backend("port"), limits, url));
+    return this.add(new HranaService(this.#sessions.backend("relayedPort"), limits, url));
   }
 
   async listen(options: CheckedListenOptions): Promise<{ service: number; url: string }> {

@@ -23,6 +23,12 @@ export interface SessionTimeouts extends Timeouts {
   readonly memory?: MemoryBudget;
 }
 
+/** Whoever has a turn of its own among this replica's writers. */
+export interface TurnHolder {
+  /** Only another call of the program's thread can end the turn in time (Y2). */
+  readonly waitsForProgram: boolean;
+}
+
 export class Context implements GateAccess {
   readonly replica: SomeReplica;
   readonly pages: Pages;
@@ -52,6 +58,7 @@ export class Context implements GateAccess {
   isProgramHung = false;
   /** Since when the transaction that has this replica's turn has waited for its client. Otherwise it is infinite. */
   silentSince = Number.POSITIVE_INFINITY;
+  turnHolder: TurnHolder | null = null;
   /** This is the number of the newest stream. No number is used twice. */
   #streams = 0;
 
@@ -122,6 +129,11 @@ export class Context implements GateAccess {
   pinRecent(freshVersion = 0): Promise<Snapshot> {
     const isFresh = this.isFresh || this.#freshness.hasReached(freshVersion);
     return isFresh ? Promise.resolve(this.pages.pin()) : this.pinLatest();
+  }
+
+  /** Whether a read that follows the catch-up to this version needs no other. */
+  hasReached(version: number): boolean {
+    return !this.needsFence && this.#freshness.hasReached(version);
   }
 
   /** Until then, the program's reads need no catch-up. */

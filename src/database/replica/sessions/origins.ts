@@ -16,6 +16,8 @@ export interface OriginPolicy {
   readonly defersBegin: boolean;
   /** Its transactions see no rows that may get lost, because ORMs would hide an error of `ROLLBACK`. */
   readonly confirmsEachResult: boolean;
+  /** Its statements come through the program's thread, so no synchronous write may wait for it (Y2). */
+  readonly needsProgram: boolean;
   /** See `table-rebuild.ts`. */
   readonly watchesRebuilds: boolean;
   /** What its client should do after the loss of temporary tables. */
@@ -30,6 +32,7 @@ const PROGRAM: OriginPolicy = {
   writesAlone: false,
   defersBegin: false,
   confirmsEachResult: false,
+  needsProgram: true,
   watchesRebuilds: false,
   adviceAfterLoss: "open a new one",
 };
@@ -37,7 +40,9 @@ const PROGRAM: OriginPolicy = {
 export const POLICIES = {
   program: PROGRAM,
   /** A stream of a listener. */
-  port: { ...PROGRAM, unlimited: "never", mayReadRecent: false },
+  port: { ...PROGRAM, unlimited: "never", mayReadRecent: false, needsProgram: false },
+  /** A stream of a listener whose sockets are in the program's thread. */
+  relayedPort: { ...PROGRAM, unlimited: "never", mayReadRecent: false },
   /** The one connection of exclusive work. */
   migrator: {
     ...PROGRAM,

@@ -1,7 +1,7 @@
 // Runs a script in parts, so that a large dump is never held as a list of statements.
 import type { Query } from "../../../sql/hrana/backend.js";
 import type { Outcome } from "../../../sql/queries/results.js";
-import { SqlError } from "../../../sql/queries/sql-error.js";
+import { afterPartOfScript, SqlError } from "../../../sql/queries/sql-error.js";
 import { statementsOf } from "../../engine/sql-text.js";
 import { plainQuery } from "../../tasks/runner.js";
 import type { Session } from "./session.js";
@@ -36,11 +36,5 @@ async function runPart(queries: Query[], runSome: RunSome, hasCommitted: () => b
     queries.splice(0, outcomes.length);
     last = outcomes.at(-1)!;
   } while (queries.length > 0 && !(last instanceof SqlError));
-  // SQLITE_BUSY would invite the client to repeat the whole script.
-  if (last instanceof SqlError && last.code === "SQLITE_BUSY" && hasCommitted())
-    return new SqlError(
-      "SQLITE_ABORT",
-      `the script's first statements are committed, but a later one has failed: ${last.message}`,
-    );
-  return last;
+  return last instanceof SqlError && hasCommitted() ? afterPartOfScript(last) : last;
 }

@@ -1,6 +1,6 @@
-// What a connection is to its client. It sends each statement to where it can run:
-// a read to the replica's thread or a reading worker, a write to the queue of writers, and a transaction, or anything of a
-// stream with temporary objects, to the one worker that has its connection.
+// What a connection is to its client. It sends each statement to where it can run: a read to the replica's thread or a
+// reading worker, a write to the queue of writers, and a transaction, or anything of a stream with temporary objects,
+// to the one worker that has its connection.
 // Rule: once a transaction or temporary objects are lost behind the client's back, its statements fail.
 
 import { assert } from "../../../base/assert.js";
@@ -25,12 +25,12 @@ import type { StreamValues } from "../../engine/stream-values.js";
 import { errorOf, type Form, type Task, type TaskResult } from "../../tasks/messages.js";
 import { plainQuery } from "../../tasks/runner.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
-import { Attempt } from "./attempt.js";
 import type { Context } from "./context.js";
 import { type Origin, type OriginPolicy, POLICIES } from "./origins.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
 import { type MemoryWait, readAnywhere, readOn } from "./reading.js";
 import { REBUILD_PAUSE_MS, TableRebuild } from "./table-rebuild.js";
+import { WorkerAttempt } from "./worker-attempt.js";
 import { type Done, doneOn, type Writers } from "./writers.js";
 
 export const MOST_TEMPORARY_STREAMS = 64;
@@ -46,7 +46,7 @@ export class TemporaryObjectsLost extends SqlError {
 
 interface Writing {
   readonly kind: "writing";
-  readonly attempt: Attempt;
+  readonly attempt: WorkerAttempt;
   /** It is true until the client's `BEGIN` is sent to the worker, which happens with the first statement. */
   owesBegin: boolean;
 }
@@ -124,6 +124,16 @@ export class Session {
     const { unlimited } = this.#policy;
     if (unlimited !== "besideExclusiveWork") return unlimited === "always";
     return this.#begunDuring !== null && this.#begunDuring === this.#context.exclusiveWork;
+  }
+
+  get needsProgram(): boolean {
+    return this.#policy.needsProgram;
+  }
+
+  /** As a `TurnHolder`. A running call may yet end the turn, and the pause of a rebuild ends by itself. */
+  get waitsForProgram(): boolean {
+    const keepsTurn = this.#transaction?.kind === "writing" || this.#keepsTurn(this.values);
+    return this.needsProgram && keepsTurn && !this.#isRunning;
   }
 
   get hasTemporaryObjects(): boolean {
@@ -402,6 +412,7 @@ export class Session {
     const since = replica.clock.now();
     this.isAmongWriters = true;
     this.#endTurn = await this.#writers.turn(this);
+    this.#context.turnHolder = this;
     observations.noteLockWait(replica.clock.now() - since);
   }
 
@@ -411,6 +422,7 @@ export class Session {
 
   #leaveTurn(): void {
     this.#noteSilence(Number.POSITIVE_INFINITY);
+    if (this.#endTurn !== null) this.#context.turnHolder = null;
     this.#endTurn?.();
     this.#endTurn = null;
   }
@@ -422,7 +434,7 @@ export class Session {
     );
     await this.#takeTurn();
     this.#checkHome();
-    this.#transaction = { kind: "writing", attempt: new Attempt(this.#context, this.#home), owesBegin };
+    this.#transaction = { kind: "writing", attempt: new WorkerAttempt(this.#context, this.#home), owesBegin };
     return this.#transaction;
   }
 

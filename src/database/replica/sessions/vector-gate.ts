@@ -14,6 +14,21 @@ const BARRED: ReadonlyMap<string, string> = new Map(
   ]),
 );
 
+export function isVersionKnown({ replica }: Context): boolean {
+  return (replica.roster?.version ?? 0) >= PREVIOUS_VERSION;
+}
+
+export async function untilVersionIsKnown(context: Context, deadline: number): Promise<void> {
+  await waitUntil(context.replica, () => isVersionKnown(context), { at: deadline });
+  context.replica.checkOpen();
+  if (!isVersionKnown(context)) throw context.gate.timedOut();
+}
+
+/** As `barredFromSchema` of `Conditions`, once the version is known. */
+export function barredVectorFunctions({ replica }: Context): ReadonlyMap<string, string> | undefined {
+  return allKnow(replica.roster, "vectors") ? undefined : BARRED;
+}
+
 export class VectorGate {
   readonly #context: Context;
   /** A task may have stored such a function before the version was known. Then the commit has to `confirm` that. */
@@ -23,18 +38,10 @@ export class VectorGate {
     this.#context = context;
   }
 
-  get #isVersionKnown(): boolean {
-    return (this.#context.replica.roster?.version ?? 0) >= PREVIOUS_VERSION;
-  }
-
   /** Returns the tasks as the worker is to get them. */
   restrict(tasks: readonly Task[]): readonly Task[] {
     if (allKnow(this.#context.replica.roster, "vectors")) return tasks;
-    if (this.#isVersionKnown)
-      return tasks.map((task) => ({
-        ...task,
-        barredFromSchema: new Map([...BARRED, ...(task.barredFromSchema ?? [])]),
-      }));
+    if (isVersionKnown(this.#context)) return tasks.map((task) => ({ ...task, barredFromSchema: BARRED }));
     this.isInDoubt ||= tasks.some(storesVectorFunction);
     return tasks;
   }
@@ -42,9 +49,7 @@ export class VectorGate {
   /** If this resolves with false, the tasks must run again, and are refused then. */
   async confirm(): Promise<boolean> {
     const { replica, gate } = this.#context;
-    await waitUntil(replica, () => this.#isVersionKnown, { at: gate.deadline() });
-    replica.checkOpen();
-    if (!this.#isVersionKnown) throw gate.timedOut();
+    await untilVersionIsKnown(this.#context, gate.deadline());
     return allKnow(replica.roster, "vectors");
   }
 }

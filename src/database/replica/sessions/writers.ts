@@ -7,8 +7,9 @@ import { type WaitingBatch, WriterQueue } from "../../../sql/writers/writer-queu
 import { sizeOf, type Task, type TaskResult } from "../../tasks/messages.js";
 import { MOST_TASKS } from "../../tasks/signals.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
-import { Attempt, Skipped } from "./attempt.js";
+import { Skipped } from "./attempt.js";
 import type { Context } from "./context.js";
+import { WorkerAttempt } from "./worker-attempt.js";
 
 export const MOST_WAITING_WRITERS = 16_384;
 /** A group takes no further task beyond this. */
@@ -52,17 +53,17 @@ export class Writers extends WriterQueue<Task, Done> {
   }
 
   async #write(group: Waiting[], leave: () => void): Promise<void> {
-    let attempt: Attempt | undefined;
+    let attempt: WorkerAttempt | undefined;
     let results: readonly TaskResult[] = [];
     try {
-      attempt = new Attempt(this.#context, null);
+      attempt = new WorkerAttempt(this.#context, null);
       const ran = await attempt.run(
         group.map(({ batch }) => batch),
         group.map(({ client }) => client),
       );
       results = ran.results;
       if (results.length < group.length) this.putBack(group.splice(results.length));
-      if (ran.changes === null) await this.#checkLatest(attempt);
+      if (ran.changes === null) await attempt.confirmLatest();
       else await attempt.finish(ran, { isFollowed: this.isFollowed, leave });
       for (const [i, { batch, resolve }] of group.entries())
         resolve(doneOn(attempt.thread, batch, results[i]!));
@@ -88,13 +89,6 @@ export class Writers extends WriterQueue<Task, Done> {
     const deadlineOfNow = gate.deadline();
     for (const { deadline } of group) observations.noteLockWait(deadlineOfNow - deadline);
     return group;
-  }
-
-  /** Without an entry, the log does not check the base. */
-  async #checkLatest(attempt: Attempt): Promise<void> {
-    const { base } = attempt;
-    await Promise.all([attempt.confirmBase(), this.#context.catchUp()]);
-    if (this.#context.position !== base.id) throw new Skipped();
   }
 
   #fail(group: readonly Waiting[], results: readonly TaskResult[], error: unknown): void {

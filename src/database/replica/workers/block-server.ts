@@ -40,7 +40,7 @@ export function serveBlocks(source: SharedSource): BlockServer {
   return { link: { port: port2, state }, close };
 }
 
-function replyTo(request: BlockRequest, source: SharedSource): BlockReply {
+export function replyTo(request: BlockRequest, source: SharedSource): BlockReply {
   try {
     if (request.kind === "file") return { kind: "file", file: source.share() };
     const { snapshot, first, count } = request;

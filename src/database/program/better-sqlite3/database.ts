@@ -1,0 +1,171 @@
+// `connectSync` and `database.betterSqlite3`: the class `Database` of that package, on a synchronous session.
+import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
+import { IN_MEMORY } from "../../border/setup.js";
+import type { UserFunction } from "../../engine/user-functions.js";
+import type { SyncAccess } from "../sync/node-sync.js";
+import { SyncSession } from "../sync/sync-session.js";
+import type { BetterSqlite3Module, SyncDatabase } from "./api.js";
+import { aggregateOf, scalarOf } from "./functions.js";
+import { Link, SqliteError } from "./link.js";
+import { type RowForm, RowTaker } from "./rows.js";
+import { Statement } from "./statement.js";
+import { transactionOf } from "./transaction.js";
+import { booleanOption, checkText, functionOption, optionsOf, switchOf } from "./values.js";
+
+const DEFAULT_TIMEOUT_MS = 5000;
+
+export function betterSqlite3Of(access: () => SyncAccess): BetterSqlite3Module {
+  // Like the package, it can be called with or without `new`, and be extended.
+  function BetterSqlite3(filename?: unknown, options?: unknown): Database {
+    const opened = access();
+    if (ArrayBuffer.isView(filename))
+      throw new TypeError(
+        "a replicated database cannot be opened from a buffer: write it to a file, and name that in the option restore",
+      );
+    // A test would take the real data for its own.
+    if ((filename === IN_MEMORY || filename === "") && opened.dataDir !== IN_MEMORY)
+      throw new SqliteError(
+        `"${filename}" would be a private database, but this is the replicated one: give any other file name, such as "synod"`,
+        "SQLITE_CANTOPEN",
+      );
+    return Reflect.construct(Database, [opened, options], new.target ?? Database);
+  }
+  BetterSqlite3.prototype = Database.prototype;
+  return Object.assign(BetterSqlite3, { SqliteError }) as unknown as BetterSqlite3Module;
+}
+
+export class Database implements SyncDatabase {
+  readonly #link: Link;
+  readonly name: string;
+  readonly readonly: boolean;
+  readonly memory: boolean;
+
+  constructor({ context, sleeper, dataDir }: SyncAccess, given: unknown) {
+    const options = optionsOf(given ?? {});
+    if ("readOnly" in options) throw new TypeError('Misspelled option "readOnly" should be "readonly"');
+    const verbose = functionOption(options, "verbose");
+    this.name = dataDir;
+    this.readonly = booleanOption(options, "readonly");
+    this.memory = dataDir === IN_MEMORY;
+    const session = new SyncSession(context, {
+      isReadOnly: this.readonly,
+      timeoutMs: timeoutOf(options.timeout),
+    });
+    this.#link = new Link(sleeper, session, verbose?.bind(this) ?? null);
+  }
+
+  get open(): boolean {
+    return this.#link.isOpen;
+  }
+
+  get inTransaction(): boolean {
+    return this.#link.session.isInTransaction;
+  }
+
+  prepare<Prepared>(sql: string): Prepared {
+    checkText(sql);
+    return new Statement(this, this.#link, sql) as Prepared;
+  }
+
+  exec(sql: string): this {
+    const link = this.#link;
+    checkText(sql);
+    link.checkMayWrite();
+    link.run(link.session.script(sql, (statement) => link.verbose?.(statement.trimStart())));
+    return this;
+  }
+
+  pragma(sql: string, options?: unknown): unknown {
+    checkText(sql);
+    const isSimple = booleanOption(optionsOf(options ?? {}), "simple");
+    this.#link.checkMayWrite();
+    const rows = this.#rowsOf(`PRAGMA ${sql}`, isSimple ? "pluck" : "object");
+    return isSimple ? rows[0] : rows;
+  }
+
+  /** Its parameters need no values. */
+  explain(sql: string): unknown[] {
+    checkText(sql);
+    return this.#rowsOf(`EXPLAIN ${sql}`, "object");
+  }
+
+  transaction<Wrapped>(work: unknown): Wrapped {
+    return transactionOf(this, this.#link, work) as Wrapped;
+  }
+
+  function(name: string, second: unknown, third?: unknown): this {
+    const [options, call] = typeof second === "function" ? [{}, second] : [second, third];
+    return this.#define(scalarOf(name, options, call, this.#link.hasSafeIntegers));
+  }
+
+  aggregate(name: string, options: unknown): this {
+    return this.#define(aggregateOf(name, options, this.#link.hasSafeIntegers));
+  }
+
+  defaultSafeIntegers(isOn?: boolean): this {
+    this.#link.hasSafeIntegers = switchOf(isOn);
+    return this;
+  }
+
+  unsafeMode(isOn?: boolean): this {
+    this.#link.isUnsafe = switchOf(isOn);
+    return this;
+  }
+
+  close(): this {
+    const link = this.#link;
+    if (!link.isOpen) return this;
+    link.checkNoIterator();
+    link.call(() => link.session.close());
+    link.isOpen = false;
+    return this;
+  }
+
+  loadExtension(): never {
+    throw new TypeError(
+      "this SQLite loads no extensions: FTS5, R-trees, JSON and vectors are built in, and function() adds your own functions",
+    );
+  }
+
+  table(): never {
+    throw new TypeError(
+      "this SQLite has no virtual tables of yours: pass the rows to json_each(?), or put them into a temporary table",
+    );
+  }
+
+  serialize(): never {
+    throw new TypeError(
+      "a replicated database is not serialized: save database.snapshot(), and turn that into a file with extractDatabase",
+    );
+  }
+
+  backup(): never {
+    throw new TypeError("a connection makes no backups: use database.snapshot() or the option backups");
+  }
+
+  #rowsOf(sql: string, shape: RowForm["shape"]): unknown[] {
+    const link = this.#link;
+    const taker = new RowTaker(
+      [],
+      { shape, hasSafeIntegers: link.hasSafeIntegers },
+      Number.POSITIVE_INFINITY,
+    );
+    link.log(sql);
+    link.run(link.session.execute({ sql, kind: "pragma" }, taker));
+    return taker.rows;
+  }
+
+  #define(defined: UserFunction): this {
+    const link = this.#link;
+    link.checkNoIterator();
+    link.run(link.session.define(defined));
+    return this;
+  }
+}
+
+function timeoutOf(timeout: unknown = DEFAULT_TIMEOUT_MS): number {
+  if (typeof timeout !== "number" || !Number.isInteger(timeout) || timeout < 0)
+    throw new TypeError('Expected the "timeout" option to be a positive integer');
+  if (timeout > MAX_TIMER_MS) throw new RangeError(`Option "timeout" cannot be greater than ${MAX_TIMER_MS}`);
+  return timeout;
+}

@@ -1,0 +1,55 @@
+// Lets the program's thread sleep until the replica's thread has answered. It takes all deliveries meanwhile, so the
+// status is up to date afterwards (B2). That runs no code of the program: promises and listeners wait for their turn.
+import { OutcomeUnknown, Unavailable } from "../../../library/for-products/errors.js";
+import type { RemoteReplica, ReplicaHost } from "../remote-replica.js";
+import type { Steps, Wait } from "./waits.js";
+
+const NAP_MS = 250;
+/**
+ * A sleeping thread would not hear that the other has died. But that rings once a second, so it is given up after this
+ * time, which is counted in naps, because the whole process may have been paused.
+ */
+const MAX_SILENCE_MS = 10_000;
+const SILENT = `the replica's thread has not answered for ${MAX_SILENCE_MS / 1000} s`;
+
+export type TakeDelivery = NonNullable<ReplicaHost["takeDelivery"]>;
+
+export class Sleeper {
+  readonly #replica: RemoteReplica;
+  readonly #takeDelivery: TakeDelivery;
+  #lastRings = 0;
+  #silentMs = 0;
+
+  constructor(replica: RemoteReplica, takeDelivery: TakeDelivery) {
+    this.#replica = replica;
+    this.#takeDelivery = takeDelivery;
+  }
+
+  run<T>(steps: Steps<T>): T {
+    for (let step = steps.next(); ; step = steps.next()) {
+      if (step.done) return step.value;
+      this.#sleepThrough(step.value);
+    }
+  }
+
+  #sleepThrough(wait: Wait): void {
+    const { port, shared } = this.#replica;
+    port.flush();
+    for (;;) {
+      const { rings } = shared;
+      if (rings !== this.#lastRings) this.#silentMs = 0;
+      this.#lastRings = rings;
+      while (wait.outcome === null) {
+        const delivery = this.#takeDelivery();
+        if (delivery === undefined) break;
+        port.receive(delivery);
+      }
+      if (this.#silentMs >= MAX_SILENCE_MS)
+        wait.reject(wait.mayCommit ? new OutcomeUnknown(SILENT) : new Unavailable(SILENT));
+      if (wait.outcome !== null) return;
+      shared.giveSignOfLife();
+      shared.sleepUntilRing(rings, NAP_MS);
+      this.#silentMs += NAP_MS;
+    }
+  }
+}

@@ -1,0 +1,104 @@
+// Runs one statement of a synchronous connection on a view, within its time limit, and measures it.
+import { SqlError } from "../../../sql/queries/sql-error.js";
+import type { Conditions, Connection, Execution } from "../../engine/connection.js";
+import type { StatementKind } from "../../engine/statement-kind.js";
+import { Draft, type View } from "../../engine/views.js";
+import { timedOut } from "../../tasks/signals.js";
+import type { LocalConnection } from "./local-connection.js";
+import type { SyncContext } from "./sync-context.js";
+
+export interface SqlText {
+  readonly sql: string;
+  readonly kind: StatementKind;
+}
+
+export const WITHOUT_ROWS: Execution = {
+  bind() {},
+  collect(prepared) {
+    while (prepared.step());
+  },
+};
+
+export class StatementRunner implements Conditions {
+  readonly #context: SyncContext;
+  #deadline = 0;
+  #isInTurn = false;
+  readonly local: LocalConnection;
+  readonly mode = "ordinary";
+  readonly mostBytes = Number.POSITIVE_INFINITY;
+  readonly doubleQuotedText: boolean;
+  barredFromSchema: ReadonlyMap<string, string> | undefined;
+  /** How many rows the last statement has changed, and the last rowid of the connection after it. */
+  changes = 0;
+  rowid = 0n;
+
+  constructor(context: SyncContext, local: LocalConnection) {
+    this.#context = context;
+    this.local = local;
+    this.doubleQuotedText = context.host.options.doubleQuotedText;
+  }
+
+  /** The last statement has failed only because it writes, and has had no effect. */
+  get needsLock(): boolean {
+    return this.local.connection?.file.wasLockRefused === true;
+  }
+
+  interruption(): SqlError | null {
+    const { host, program } = this.#context;
+    this.#showActivity();
+    return host.now() > this.#deadline && !program.exclusive.isRunning
+      ? timedOut(host.options.statementTimeoutMs)
+      : null;
+  }
+
+  run(view: View, { sql, kind }: SqlText, execution: Execution): SqlError | null {
+    const { host, program } = this.#context;
+    const { local } = this;
+    const startedAt = this.startClock(view);
+    const outcome = local.use(view, (connection) => {
+      const changesRows = connection.perform(sql, this, execution);
+      this.changes = changesRows ? connection.handle.changes : 0;
+      if (changesRows || kind !== "read") this.rowid = connection.values.counter("last_insert_rowid");
+      if ((changesRows || kind !== "read") && connection.handle.isAutocommit) local.checkpoint(connection);
+      return null;
+    });
+    if (!this.needsLock) program.quickReads.observations.noteStatement(sql, host.now() - startedAt);
+    return outcome;
+  }
+
+  /** For work that is not a whole statement. */
+  use<T>(view: View, work: (connection: Connection) => T): T {
+    this.startClock(view);
+    const outcome = this.local.use(view, work);
+    if (outcome instanceof SqlError) throw outcome;
+    return outcome;
+  }
+
+  /** Returns the time at which the work begins. */
+  startClock(view: View): number {
+    const { host } = this.#context;
+    const now = host.now();
+    this.local.functions.failure = null;
+    this.#deadline = now + host.options.statementTimeoutMs;
+    this.#isInTurn = view instanceof Draft;
+    this.#showActivity();
+    return now;
+  }
+
+  /** What the program gets for an error: if one of its functions has caused that, what this has thrown. */
+  causeOf(error: unknown): unknown {
+    const { functions } = this.local;
+    const { failure } = functions;
+    functions.failure = null;
+    if (!(error instanceof SqlError)) return error;
+    this.#context.program.quickReads.observations.noteError(error.code);
+    return failure !== null && error.code === "SQLITE_ERROR" ? failure.thrown : error;
+  }
+
+  /** Neither the program nor its transaction hangs while SQL runs (B4). */
+  #showActivity(): void {
+    const { shared } = this.#context.replica;
+    shared.giveSignOfLife();
+    if (this.#isInTurn) shared.noteTurnActivity();
+  }
+}

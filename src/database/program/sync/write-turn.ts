@@ -1,0 +1,96 @@
+// A writer's turn in the program's thread: a draft on top of what the replica has granted, and its commit.
+import { stateAfter } from "../../blocks/changes/links.js";
+import { Overlay } from "../../blocks/changes/overlay.js";
+import type { GrantedTurn } from "../../border/sync-calls.js";
+import { errorOfFile } from "../../engine/handle.js";
+import { Draft } from "../../engine/views.js";
+import type { SyncContext } from "./sync-context.js";
+import { ask, type Steps } from "./waits.js";
+
+export class WriteTurn {
+  readonly #context: SyncContext;
+  readonly #id: number;
+  readonly #isConfirmed: boolean;
+  readonly #revokedBefore: number;
+  /** The replica's thread has ended it. */
+  #isOver = false;
+  readonly draft: Draft;
+  readonly barredFromSchema: GrantedTurn["barredFromSchema"];
+
+  /** The arguments are those of `TurnRequest`. `end` the result. */
+  static *take(context: SyncContext, timeoutMs: number, isConfirmed: boolean): Steps<WriteTurn> {
+    const { replica, needsLatestTime } = context;
+    const id = replica.remote.newId();
+    context.pins.drop();
+    try {
+      return new WriteTurn(
+        context,
+        id,
+        isConfirmed,
+        yield* ask(replica, "takeTurn", id, { timeoutMs, isConfirmed, needsLatestTime }),
+      );
+    } catch (error) {
+      replica.port.tell("release", id);
+      throw error;
+    }
+  }
+
+  private constructor(context: SyncContext, id: number, isConfirmed: boolean, granted: GrantedTurn) {
+    const { snapshot, ahead } = granted;
+    const { disk, sizes } = context.host;
+    this.#context = context;
+    this.#id = id;
+    this.#isConfirmed = isConfirmed;
+    this.#revokedBefore = granted.revokedTurns;
+    this.barredFromSchema = granted.barredFromSchema;
+    this.draft = new Draft(
+      granted.draft,
+      new Overlay(context.linked.after(snapshot, ahead), stateAfter(snapshot, ahead), disk, sizes),
+    );
+    context.noteGrant(granted);
+    context.pins.noteUse();
+  }
+
+  /** It has been idle for too long. */
+  get isRevoked(): boolean {
+    return this.#context.replica.shared.revokedTurns !== this.#revokedBefore;
+  }
+
+  /** Returns true once the draft and all beneath it are applied, and false if it never will be. */
+  *commit(): Steps<boolean> {
+    const { replica, pins } = this.#context;
+    const { overlay } = this.draft;
+    const changes = fromFiles(() => overlay.seal());
+    if (changes === null && this.#isConfirmed) return true;
+    const tables = this.draft.tables && [...this.draft.tables];
+    pins.noteUse();
+    let step = yield* ask(replica, "commit", this.#id, { changes, tables, isSettled: tables !== null });
+    while (step === "needsPiece")
+      step = yield* ask(
+        replica,
+        "commitPiece",
+        this.#id,
+        fromFiles(() => overlay.nextPiece()),
+      );
+    this.#isOver = true;
+    return step === "applied";
+  }
+
+  end(): void {
+    const { port } = this.#context.replica;
+    this.draft.overlay.close();
+    if (this.#isOver) return;
+    this.#isOver = true;
+    port.tell("release", this.#id);
+    // All other writers wait, and the present callback may go on for long.
+    port.flush();
+  }
+}
+
+function fromFiles<T>(read: () => T): T {
+  try {
+    return read();
+  } catch (thrown) {
+    throw errorOfFile(thrown);
+  }
+}

@@ -1,0 +1,189 @@
+// A writer's turn whose SQL runs in the program's thread.
+import { assert } from "../../../base/assert.js";
+import { every, repeat } from "../../../base/wait.js";
+import { isBusy } from "../../../library/for-products/errors.js";
+import { CallSignal } from "../../../library/for-products/threads.js";
+import { busy, clientHasGone, idleForTooLong } from "../../../sql/queries/sql-error.js";
+import type { Piece } from "../../blocks/changes/overlay.js";
+import type { SharedState } from "../../border/shared-state.js";
+import type { CommitStep, Sealed, TurnRequest } from "../../border/sync-calls.js";
+import { Attempt, Skipped } from "../sessions/attempt.js";
+import type { Sessions } from "../sessions/sessions.js";
+import { isVersionKnown, untilVersionIsKnown } from "../sessions/vector-gate.js";
+import type { BoundedWaits } from "./bounded-waits.js";
+
+/** While it waits, it looks at the holder of the turn this often. */
+const HOLDER_CHECK_MS = 5;
+/** A transaction is idle if it has run no SQL in so many checks, which together take `idleTransactionMs`. */
+const IDLE_CHECKS = 5;
+const OWN_THREAD =
+  "database is locked by another transaction of this process, which cannot go on while a synchronous write waits for it: write within that transaction, or after it has ended";
+
+export interface TurnParts {
+  readonly sessions: Sessions;
+  readonly shared: SharedState;
+  readonly waits: BoundedWaits;
+}
+
+export class SyncTurn {
+  readonly #parts: TurnParts;
+  readonly #request: TurnRequest;
+  #endTurn: (() => void) | null = null;
+  #attempt: Attempt | null = null;
+  #stopIdleChecks = (): void => {};
+  /** It is set from `commit` on, and has the outcome. */
+  #committing: Promise<CommitStep> | null = null;
+  /** This answers the program's call that waits. */
+  #answer: (step: CommitStep) => void = () => {};
+  #awaitedPiece: { resolve(piece: Piece): void; reject(error: Error): void } | null = null;
+  isGone = false;
+
+  constructor(parts: TurnParts, request: TurnRequest) {
+    this.#parts = parts;
+    this.#request = request;
+  }
+
+  /** As a `TurnHolder`. */
+  get waitsForProgram(): boolean {
+    return this.#attempt !== null && this.#committing === null;
+  }
+
+  /** If this rejects, call `release`, which withdraws the request. */
+  async begin(): Promise<Attempt> {
+    const { sessions, waits } = this.#parts;
+    await waits.within(this.#request.timeoutMs, () => this.#unlessOwnThreadHolds(this.#takeTurn()));
+    if (this.isGone) throw clientHasGone();
+    this.#attempt = new Attempt(sessions.context);
+    this.#watchIdleness();
+    return this.#attempt;
+  }
+
+  commit(sealed: Sealed): Promise<CommitStep> {
+    if (this.isGone) throw idleForTooLong(this.#parts.sessions.context.timeouts.idleTransactionMs);
+    this.#stopIdleChecks();
+    this.#committing = this.#finish(sealed);
+    return this.#nextStep();
+  }
+
+  commitPiece(piece: Piece): Promise<CommitStep> {
+    assert(this.#awaitedPiece !== null, "the program sends a piece only when it is asked for one");
+    this.#awaitedPiece.resolve(piece);
+    return this.#nextStep();
+  }
+
+  /** A commit that has all its pieces goes on. */
+  release(): void {
+    this.isGone = true;
+    this.#awaitedPiece?.reject(clientHasGone());
+    if (this.#committing !== null) return;
+    this.#parts.sessions.writers.dropGone();
+    this.#end();
+  }
+
+  async #takeTurn(): Promise<void> {
+    const { context, writers } = this.#parts.sessions;
+    const { clock } = context.replica;
+    const { isConfirmed } = this.#request;
+    const since = clock.now();
+    // The version says what the schema may use, and nothing is committed before it is known anyway.
+    if (!isVersionKnown(context)) await untilVersionIsKnown(context, Number.POSITIVE_INFINITY);
+    if (this.isGone) throw clientHasGone();
+    this.#endTurn = await writers.turnAhead(this, isConfirmed);
+    context.turnHolder = this;
+    if (this.isGone) return this.#leave();
+    context.observations.noteLockWait(clock.now() - since);
+    // Y4. Links that get lost meanwhile are no longer a part of the base.
+    if (isConfirmed) await context.chain.confirm();
+  }
+
+  /** Y2. Only this thread can tell, because the holder may get its turn after the program has gone to sleep. */
+  #unlessOwnThreadHolds(turn: Promise<void>): Promise<void> {
+    const { context } = this.#parts.sessions;
+    return new Promise((resolve, reject) => {
+      const stop = repeat(context.replica.clock, context.turnHolder === null ? HOLDER_CHECK_MS : 0, () => {
+        if (context.turnHolder?.waitsForProgram) reject(busy(OWN_THREAD));
+        return HOLDER_CHECK_MS;
+      });
+      turn.then(resolve, reject).finally(stop);
+    });
+  }
+
+  #watchIdleness(): void {
+    const { sessions, shared } = this.#parts;
+    const { context } = sessions;
+    let { turnActivity } = shared;
+    let idleChecks = 0;
+    this.#stopIdleChecks = every(
+      context.replica.clock,
+      context.timeouts.idleTransactionMs / IDLE_CHECKS,
+      () => {
+        idleChecks =
+          turnActivity === shared.turnActivity && context.exclusiveWork === null ? idleChecks + 1 : 0;
+        turnActivity = shared.turnActivity;
+        if (idleChecks < IDLE_CHECKS) return;
+        shared.revokeTurn();
+        this.release();
+      },
+    );
+  }
+
+  #nextStep(): Promise<CommitStep> {
+    return new Promise((resolve, reject) => {
+      this.#answer = resolve;
+      this.#committing!.then(resolve, reject);
+    });
+  }
+
+  #nextPiece(): Promise<Piece> {
+    return new Promise((resolve, reject) => {
+      if (this.isGone) throw clientHasGone();
+      this.#awaitedPiece = { resolve, reject };
+      this.#answer("needsPiece");
+    });
+  }
+
+  async #finish(sealed: Sealed): Promise<CommitStep> {
+    const { sessions, waits } = this.#parts;
+    const { clock } = sessions.context.replica;
+    const { timeoutMs } = this.#request;
+    const attempt = this.#attempt!;
+    const signal = new CallSignal();
+    // A transaction in pieces takes as long as the disks do.
+    const timer = sealed.changes?.first.isLast
+      ? clock.at(clock.now() + timeoutMs, () =>
+          signal.abort(busy(`the replica is overloaded, and nothing was written within ${timeoutMs} ms`)),
+        )
+      : undefined;
+    try {
+      if (sealed.changes === null) await waits.within(timeoutMs, () => attempt.confirmLatest());
+      else
+        await attempt.commit(
+          sealed,
+          { isFollowed: false, leave: () => this.#leave() },
+          { signal, nextPiece: () => this.#nextPiece() },
+        );
+      return "applied";
+    } catch (error) {
+      this.#end();
+      if (isBusy(error) || error instanceof Skipped) await waits.checkMajority();
+      if (error instanceof Skipped) return "skipped";
+      throw error;
+    } finally {
+      clock.cancel(timer);
+      this.#end();
+    }
+  }
+
+  #end(): void {
+    this.#stopIdleChecks();
+    this.#attempt?.end();
+    this.#leave();
+  }
+
+  #leave(): void {
+    if (this.#endTurn === null) return;
+    this.#parts.sessions.context.turnHolder = null;
+    this.#endTurn();
+    this.#endTurn = null;
+  }
+}
