@@ -74,7 +74,6 @@ export const LAYOUT: Layout = {
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
     "src/database": words("salvage program replica worker border tasks engine blocks"),
-    "src/database/program": words("better-sqlite3 sqlite3 sync"),
     "src/database/replica": words("serving sessions workers pages"),
     "src/database/replica/pages": words("pages.ts proposing machine.ts store.ts plain-files.ts state saved"),
     "src/database/blocks": words("sharing changes files sizes.ts blocks.ts"),

@@ -6,19 +6,19 @@ import type { Piece } from "../blocks/changes/overlay.js";
 import type { BlockReply, BlockRequest } from "../blocks/sharing/link.js";
 import type { Ran } from "../tasks/messages.js";
 
-interface Request {
+interface GrantRequest {
   /** For how long to wait for the write lock, or for a leader (Y3). */
   readonly timeoutMs: number;
   /** The program has yet to get the memory of `LatestTime`. */
   readonly needsLatestTime: boolean;
 }
 
-export interface PinRequest extends Request {
+export interface PinRequest extends GrantRequest {
   /** The catch-up of the present callback has reached this version. It is 0 if there has been none. */
   readonly freshVersion: number;
 }
 
-export interface TurnRequest extends Request {
+export interface TurnRequest extends GrantRequest {
   /** The turn begins on the latest state, with no commit in flight. Otherwise that is checked when it ends. */
   readonly isConfirmed: boolean;
 }

@@ -15,7 +15,7 @@ import { errorOfFile, Handle } from "./handle.js";
 import type { MemoryAccount } from "./memory-budget.js";
 import type { Prepared } from "./prepared.js";
 import { QueryExecution } from "./query-execution.js";
-import { checkSchemaFunctions } from "./schema-functions.js";
+import { type BarredFunctions, checkSchemaFunctions } from "./schema-functions.js";
 import { headOf, meansOn, withBackticks } from "./sql-text.js";
 import { STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
 import { Draft, type View } from "./views.js";
@@ -31,7 +31,7 @@ export interface Conditions {
   readonly mode: Mode;
   readonly doubleQuotedText?: boolean | undefined;
   /** The functions that the main schema must not come to use, in lower case, each with the text of its refusal. */
-  readonly barredFromSchema?: ReadonlyMap<string, string> | undefined;
+  readonly barredFromSchema?: BarredFunctions | undefined;
   /** For the rows. */
   readonly mostBytes: number;
   readonly memory?: MemoryAccount | undefined;
@@ -96,6 +96,8 @@ export class Connection {
   #active: Active | null = null;
   #reads = 0;
   #hasHiddenState = false;
+  /** The open transaction has changed the schema, and a rollback would change it back. */
+  #isSchemaUncommitted = false;
   #openQuery: Prepared | null = null;
   /** It grows whenever the schema that this connection sees may have changed. */
   schemaChanges = 0;
@@ -154,7 +156,7 @@ export class Connection {
     const { compilations } = this.#schemaProbe;
     this.#schemaProbe.step();
     this.#schemaProbe.reset();
-    if (this.#schemaProbe.compilations !== compilations) this.#forgetStatements();
+    if (this.#schemaProbe.compilations !== compilations) this.forgetStatements();
     if (!this.#isInPlace) return;
     api.sqlite3_limit(db, Limit.length, IN_PLACE_BYTES);
     api.sqlite3_limit(db, Limit.likePattern, IN_PLACE_PATTERN_BYTES);
@@ -240,7 +242,7 @@ export class Connection {
 
   close(): void {
     this.closeQuery();
-    this.#forgetStatements();
+    this.forgetStatements();
     this.#schemaProbe?.finalize();
     this.handle.close();
   }
@@ -266,7 +268,7 @@ export class Connection {
       : orError(() => this.#compile(withBackticks(sql), conditions).prepared.finalize());
     const outcome = ownError instanceof SqlError ? namingOption(strict as SqlError) : orError(work);
     this.handle.turn("doubleQuotes", false);
-    this.#forgetStatements();
+    this.forgetStatements();
     return orThrow(outcome);
   }
 
@@ -346,7 +348,10 @@ export class Connection {
     const { view } = this.file;
     const changesSchema = OF_SCHEMA.includes(verb);
     this.#hasHiddenState ||= configuresVirtualTable;
-    if (changesSchema) this.#forgetStatements();
+    if (changesSchema || this.#isSchemaUncommitted) {
+      this.#isSchemaUncommitted = !this.handle.isAutocommit;
+      if (changesSchema || verb === "ROLLBACK" || !this.#isSchemaUncommitted) this.forgetStatements();
+    }
     if (!(view instanceof Draft)) return;
     if (changesSchema) view.tables = null;
     for (const table of tables) view.tables?.add(table);
@@ -357,11 +362,11 @@ export class Connection {
       compiled.prepared.finalize();
       return;
     }
-    if (this.#cache.size === MOST_CACHED) this.#forgetStatements();
+    if (this.#cache.size === MOST_CACHED) this.forgetStatements();
     this.#cache.set(sql, compiled);
   }
 
-  #forgetStatements(): void {
+  forgetStatements(): void {
     for (const { prepared } of this.#cache.values()) prepared.finalize();
     this.#cache.clear();
     this.schemaChanges += 1;

@@ -51,8 +51,10 @@ export function functionsInSchema(sql: string): Set<string> {
   return storesNone ? new Set() : new Scanner(object, tokens).scan();
 }
 
-/** `barred` has the text of the refusal for each name. */
-export function checkSchemaFunctions(sql: string, barred: ReadonlyMap<string, string>): void {
+/** It has the text of the refusal for each name. */
+export type BarredFunctions = Pick<ReadonlyMap<string, string>, "get">;
+
+export function checkSchemaFunctions(sql: string, barred: BarredFunctions): void {
   for (const name of functionsInSchema(sql)) {
     const refusal = barred.get(name);
     if (refusal !== undefined) throw refused(refusal);

@@ -1,6 +1,6 @@
 // Where a statement is sent first, by its first words. Only the kinds that control transactions must be exact: SQLite
 // takes libSQL's READONLY for a name, and a transaction needs its turn before it begins. Otherwise the lock decides.
-import { headOf } from "./sql-text.js";
+import { firstTokens, headOf, statementsOf, unquoted } from "./sql-text.js";
 
 export type StatementKind =
   | "begin"
@@ -67,8 +67,17 @@ export function endsTransaction(kind: StatementKind): boolean {
   return kind === "commit" || kind === "rollback";
 }
 
-/** Null unless the statement turns foreign keys on or off, in the words that libSQL's clients use. */
+/** Null unless the statement turns foreign keys on or off, in the words that clients and ORMs use. */
 export function foreignKeysSetBy(sql: string): boolean | null {
-  const value = /^PRAGMA FOREIGN_KEYS = (ON|OFF)$/.exec(headOf(sql, 5))?.[1];
-  return value === undefined ? null : value === "ON";
+  const value = /^PRAGMA FOREIGN_KEYS = (ON|OFF|1|0)$/.exec(headOf(sql, 5))?.[1];
+  return value === undefined ? null : value === "ON" || value === "1";
+}
+
+export function hasCommit(script: string): boolean {
+  for (const sql of statementsOf(script)) if (kindOf(sql) === "commit") return true;
+  return false;
+}
+
+export function savepointIn(sql: string): string {
+  return unquoted(firstTokens(sql, CONTROL_TOKENS).at(-1)!);
 }

@@ -48,6 +48,11 @@ export const STREAM_PRAGMAS: ReadonlyMap<string, number> = new Map(
   }),
 );
 
+export function withForeignKeys(values: StreamValues, areOn: boolean): StreamValues {
+  const { foreign_keys: _before, ...others } = values.pragmas;
+  return { ...values, pragmas: areOn ? others : { ...others, foreign_keys: 0 } };
+}
+
 const AS_TEXT = /^([01])([01])\.(-?\d{1,19})\.(\d{1,18})\.(\d{1,18})((?:\.[a-z_]+=\d{1,10})*)$/;
 
 export function encodeValues({

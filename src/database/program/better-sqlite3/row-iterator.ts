@@ -38,6 +38,7 @@ export class RowIterator implements IterableIterator<unknown> {
     return this.#link.call(() => {
       let next: IteratorResult<unknown, undefined> | undefined;
       try {
+        this.#link.session.runner.showActivity();
         next = this.#source.next();
         return next;
       } finally {

@@ -1,7 +1,7 @@
 // The class `Statement` of better-sqlite3. It keeps only its SQL, and so outlives the SQLite connection beneath (Y4).
 import type { StoredValue } from "../../../sql/queries/stored-value.js";
 import type { Prepared } from "../../engine/prepared.js";
-import { isControl, isDeferredBegin, kindOf } from "../../engine/statement-kind.js";
+import { foreignKeysSetBy, isControl, isDeferredBegin, kindOf } from "../../engine/statement-kind.js";
 import type { SqlText } from "../sync/statement-runner.js";
 import type { SyncColumn, SyncDatabase, SyncRunResult, SyncStatement } from "./api.js";
 import type { Link } from "./link.js";
@@ -19,6 +19,11 @@ function factsOf({ parameters, columns, isReadOnly }: Prepared): Facts {
   return { names: parameters.names, hasRows: columns.length > 0, isReadOnly };
 }
 
+function* failingAfter(rows: readonly unknown[], error: unknown): Generator<unknown, undefined> {
+  yield* rows;
+  throw error;
+}
+
 export class Statement implements SyncStatement {
   readonly #link: Link;
   readonly #text: SqlText;
@@ -34,10 +39,11 @@ export class Statement implements SyncStatement {
   constructor(database: SyncDatabase, link: Link, sql: string) {
     const kind = kindOf(sql);
     link.checkFree();
-    // ROLLBACK must work without a majority too.
-    const facts = isControl(kind)
-      ? { names: [], hasRows: false, isReadOnly: kind !== "begin" || isDeferredBegin(sql) }
-      : link.run(link.session.inspect(sql, factsOf, true));
+    // ROLLBACK and the switch for foreign keys must work without a majority too.
+    const facts =
+      isControl(kind) || (kind === "pragma" && foreignKeysSetBy(sql) !== null)
+        ? { names: [], hasRows: false, isReadOnly: kind !== "begin" || isDeferredBegin(sql) }
+        : link.run(link.session.inspect(sql, factsOf, true));
     this.#link = link;
     this.#text = { sql, kind };
     this.#binder = new Binder(facts.names);
@@ -74,7 +80,7 @@ export class Statement implements SyncStatement {
     const link = this.#link;
     this.#checkMayRead();
     const isLazy = this.readonly && this.#text.kind === "read" && link.session.canOpenCursor;
-    const source = isLazy ? this.#openCursor(given) : this.all(...given).values();
+    const source = isLazy ? this.#openCursor(given) : this.#readAhead(given);
     this.#isBusy = true;
     link.iterators += 1;
     return new RowIterator(this, link, source, () => {
@@ -131,6 +137,19 @@ export class Statement implements SyncStatement {
     const taker = new RowTaker(this.#begin(given), this.#form, maxRows);
     link.run(link.session.execute(this.#text, taker));
     return taker.rows;
+  }
+
+  /** An error comes in the place of the row at which it has happened. A failed write has no rows to show. */
+  #readAhead(given: readonly unknown[]): RowSource {
+    const link = this.#link;
+    const taker = new RowTaker(this.#begin(given), this.#form, Number.POSITIVE_INFINITY);
+    try {
+      link.run(link.session.execute(this.#text, taker));
+      return taker.rows.values();
+    } catch (error) {
+      if (!this.readonly) throw error;
+      return failingAfter(taker.rows, error);
+    }
   }
 
   #openCursor(given: readonly unknown[]): RowSource {

@@ -67,7 +67,7 @@ function boundOf(value: unknown): StoredValue {
 }
 
 /** Also true for an object of another realm, as under Jest. */
-function isPlain(value: object): boolean {
+function isPlain(value: unknown): boolean {
   const prototype = Object.getPrototypeOf(value);
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
@@ -94,7 +94,11 @@ export class Binder {
     let hasObject = false;
     for (const argument of given) {
       if (Array.isArray(argument)) for (const value of argument) used = this.#setNext(values, used, value);
-      else if (typeof argument !== "object" || argument === null || ArrayBuffer.isView(argument))
+      else if (
+        (typeof argument !== "object" && typeof argument !== "function") ||
+        argument === null ||
+        ArrayBuffer.isView(argument)
+      )
         used = this.#setNext(values, used, argument);
       else if (!isPlain(argument))
         throw new TypeError(

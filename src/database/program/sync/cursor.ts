@@ -32,7 +32,6 @@ export class Cursor {
   open(bind: Execution["bind"]): void {
     const runner = this.#runner;
     this.#use((connection) => {
-      connection.values.set(runner.local.values);
       this.#query = connection.openQuery(this.#sql, runner);
       bind(this.#query.prepared);
     });

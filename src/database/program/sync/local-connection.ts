@@ -16,9 +16,13 @@ interface Opened {
   schema: { readonly changes: number; readonly functions: ReadonlySet<string> } | null;
 }
 
+export type Checkpoint = Readonly<Pick<LocalConnection, "values" | "hasTemporaryObjects">>;
+
 export class LocalConnection {
   readonly #context: SyncContext;
   #opened: Opened | null = null;
+  /** The SQLite connection has yet to get `values`. */
+  #hasNewValues = false;
   readonly functions: FunctionSet;
   /** A new SQLite connection starts with these. */
   values: StreamValues;
@@ -46,10 +50,12 @@ export class LocalConnection {
     try {
       const connection = this.connection ?? this.#open(view);
       connection.see(view);
+      if (this.#hasNewValues) connection.values.set(this.values);
+      this.#hasNewValues = false;
       if (this.functions.list.length > 0 && view instanceof Draft) this.#checkSchema(this.functions.list);
       outcome = work(connection);
     } catch (thrown) {
-      outcome = this.#context.errorOf(thrown);
+      outcome = withoutFalseAlarm(this.#context.errorOf(thrown));
     }
     if (this.connection?.handle.isBroken) this.close();
     else if (this.connection === null && !(outcome instanceof SqlError))
@@ -58,6 +64,18 @@ export class LocalConnection {
         "SQLite has failed in another statement, which a function of this one has run",
       );
     return outcome;
+  }
+
+  /** Only outside a transaction. */
+  setValues(values: StreamValues): void {
+    this.values = values;
+    this.#hasNewValues = true;
+  }
+
+  /** Call this within `use`. A program may define its function only after the trigger that calls it. */
+  isBuiltIn(name: string): boolean {
+    if (this.functions.list.some((defined) => defined.name === name)) return false;
+    return this.connection!.handle.rows("SELECT 1 FROM pragma_function_list WHERE name = ?", name).length > 0;
   }
 
   /** Call this within `use`, outside a transaction. It notes what a new connection would have, and would lack. */
@@ -76,11 +94,12 @@ export class LocalConnection {
     );
     const index = same >= 0 ? same : list.length;
     list[index] = defined;
+    connection.forgetStatements();
     owner.functions.register(connection.handle, this.functions, index);
   }
 
-  /** Call this when a draft's outcome is known. `before` has the values from its beginning. */
-  settle(draft: Draft, isApplied: boolean, before: StreamValues): void {
+  /** Call this when a draft's outcome is known. `before` is from its beginning. */
+  settle(draft: Draft, isApplied: boolean, before: Checkpoint): void {
     const { connection } = this;
     if (isApplied) {
       if (draft.commits > 0 && connection?.file.cachedState === draft.state)
@@ -88,7 +107,8 @@ export class LocalConnection {
       return;
     }
     this.close();
-    this.values = { ...before, pragmas: this.values.pragmas };
+    this.values = { ...before.values, pragmas: this.values.pragmas };
+    this.hasTemporaryObjects = before.hasTemporaryObjects;
   }
 
   /** Rolls back an open transaction. The next `use` opens another connection. */
@@ -127,10 +147,18 @@ export class LocalConnection {
         functions: new Set(rows.flatMap(([sql]) => [...functionsInSchema(String(sql))])),
       };
     }
-    for (const { name } of functions)
-      if (opened.schema.functions.has(name))
-        throw refused(
-          `the schema uses ${name}(), which must be the same on all connections and replicas: give your function another name`,
-        );
+    for (const { name } of functions) if (opened.schema.functions.has(name)) throw usedBySchema(name);
   }
+}
+
+function usedBySchema(name: string): SqlError {
+  return refused(
+    `the schema uses ${name}(), which must be the same on all connections and replicas: give your function another name, or drop what uses it on a connection without the function`,
+  );
+}
+
+/** SQLite calls a schema malformed if it has a function that this connection has replaced. */
+function withoutFalseAlarm(error: SqlError): SqlError {
+  const name = /^malformed database schema .* unsafe use of (.*)\(\)$/.exec(error.message)?.[1];
+  return name === undefined ? error : usedBySchema(name);
 }

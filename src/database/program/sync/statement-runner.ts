@@ -1,5 +1,5 @@
 // Runs one statement of a synchronous connection on a view, within its time limit, and measures it.
-import { SqlError } from "../../../sql/queries/sql-error.js";
+import { orError, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Conditions, Connection, Execution } from "../../engine/connection.js";
 import type { StatementKind } from "../../engine/statement-kind.js";
 import { Draft, type View } from "../../engine/views.js";
@@ -27,7 +27,9 @@ export class StatementRunner implements Conditions {
   readonly mode = "ordinary";
   readonly mostBytes = Number.POSITIVE_INFINITY;
   readonly doubleQuotedText: boolean;
-  barredFromSchema: ReadonlyMap<string, string> | undefined;
+  readonly barredFromSchema = { get: (name: string) => this.#refusalInSchema(name) };
+  /** As of the latest turn. */
+  barredByReplica: ReadonlyMap<string, string> | undefined;
   /** How many rows the last statement has changed, and the last rowid of the connection after it. */
   changes = 0;
   rowid = 0n;
@@ -45,7 +47,7 @@ export class StatementRunner implements Conditions {
 
   interruption(): SqlError | null {
     const { host, program } = this.#context;
-    this.#showActivity();
+    this.showActivity();
     return host.now() > this.#deadline && !program.exclusive.isRunning
       ? timedOut(host.options.statementTimeoutMs)
       : null;
@@ -56,11 +58,15 @@ export class StatementRunner implements Conditions {
     const { local } = this;
     const startedAt = this.startClock(view);
     const outcome = local.use(view, (connection) => {
-      const changesRows = connection.perform(sql, this, execution);
-      this.changes = changesRows ? connection.handle.changes : 0;
-      if (changesRows || kind !== "read") this.rowid = connection.values.counter("last_insert_rowid");
-      if ((changesRows || kind !== "read") && connection.handle.isAutocommit) local.checkpoint(connection);
-      return null;
+      const { handle, values } = connection;
+      const changesRows = orError(() => connection.perform(sql, this, execution));
+      this.changes = changesRows === true ? handle.changes : 0;
+      // A statement that fails may have changed the counters too.
+      if ((changesRows !== false || kind !== "read") && !handle.isBroken && !this.needsLock) {
+        this.rowid = values.counter("last_insert_rowid");
+        if (handle.isAutocommit) local.checkpoint(connection);
+      }
+      return changesRows instanceof SqlError ? changesRows : null;
     });
     if (!this.needsLock) program.quickReads.observations.noteStatement(sql, host.now() - startedAt);
     return outcome;
@@ -81,7 +87,7 @@ export class StatementRunner implements Conditions {
     this.local.functions.failure = null;
     this.#deadline = now + host.options.statementTimeoutMs;
     this.#isInTurn = view instanceof Draft;
-    this.#showActivity();
+    this.showActivity();
     return now;
   }
 
@@ -96,9 +102,15 @@ export class StatementRunner implements Conditions {
   }
 
   /** Neither the program nor its transaction hangs while SQL runs (B4). */
-  #showActivity(): void {
+  showActivity(): void {
     const { shared } = this.#context.replica;
     shared.giveSignOfLife();
     if (this.#isInTurn) shared.noteTurnActivity();
+  }
+
+  /** Y5. */
+  #refusalInSchema(name: string): string | undefined {
+    if (this.local.isBuiltIn(name)) return this.barredByReplica?.get(name);
+    return `the schema can use only built-in functions, because other connections, replicas and backups lack your ${name}(): store its result in a column`;
   }
 }

@@ -1,5 +1,6 @@
 // What a synchronous connection is, apart from its API: it gets each statement a pin or a turn, and commits.
 // Rule: once a transaction is lost behind the program's back, its statements fail until the program ends it too.
+// As in `lasting-connection.ts`, every COMMIT ends the transaction, which has the cluster's write lock.
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import {
   afterPartOfScript,
@@ -11,19 +12,21 @@ import {
 import { Code, sqliteError } from "../../engine/codes.js";
 import type { Connection, Execution } from "../../engine/connection.js";
 import type { Prepared } from "../../engine/prepared.js";
-import { firstTokens, statementsOf, unquoted } from "../../engine/sql-text.js";
+import { statementsOf } from "../../engine/sql-text.js";
 import {
-  CONTROL_TOKENS,
   endsTransaction,
+  foreignKeysSetBy,
+  hasCommit,
   isControl,
   isDeferredBegin,
   kindOf,
+  savepointIn,
 } from "../../engine/statement-kind.js";
-import { NEW_CONNECTION, type StreamValues } from "../../engine/stream-values.js";
+import { NEW_CONNECTION, withForeignKeys } from "../../engine/stream-values.js";
 import type { UserFunction } from "../../engine/user-functions.js";
 import type { View } from "../../engine/views.js";
 import { Cursor } from "./cursor.js";
-import { LocalConnection } from "./local-connection.js";
+import { type Checkpoint, LocalConnection } from "./local-connection.js";
 import type { Pin } from "./read-pins.js";
 import { type SqlText, StatementRunner, WITHOUT_ROWS } from "./statement-runner.js";
 import type { SyncContext } from "./sync-context.js";
@@ -44,7 +47,7 @@ interface Writing {
   readonly kind: "writing";
   readonly view: View;
   readonly turn: WriteTurn;
-  readonly valuesBefore: StreamValues;
+  readonly before: Checkpoint;
 }
 
 type Open = Writing | { readonly kind: "readOnly"; readonly view: View; readonly pin: Pin };
@@ -63,8 +66,8 @@ export class SyncSession {
   #transaction: Transaction | null = null;
   /** The open savepoints, outermost first, if the transaction has begun with one. Otherwise there are none here. */
   #savepoints: string[] = [];
-  /** The names of the program's functions, each with the refusal of a schema that has it (Y5). */
-  readonly #barredFunctions = new Map<string, string>();
+  /** A COMMIT has failed. ORMs then send ROLLBACK, whose error would hide that of the COMMIT. */
+  #expectsRollback = false;
   /** The last cursor has left this connection for the next. */
   #spareForCursor: StatementRunner | null = null;
   /** This counts the turns that have written something. */
@@ -109,6 +112,10 @@ export class SyncSession {
       if (transaction !== null) return yield* this.#continue(transaction, statement, execution);
       if (statement.kind !== "read" && isControl(statement.kind))
         return yield* this.#controlOutside(statement, isConfirmed);
+      // A migrator that has lost the majority must still be able to turn them on again.
+      const hasForeignKeys = statement.kind === "pragma" ? foreignKeysSetBy(statement.sql) : null;
+      if (hasForeignKeys !== null)
+        return this.#local.setValues(withForeignKeys(this.#local.values, hasForeignKeys));
       this.#checkUsable();
       // A write to a temporary table needs no lock.
       if (statement.kind !== "write" || this.#local.hasTemporaryObjects || this.#isReadOnly) {
@@ -127,12 +134,14 @@ export class SyncSession {
   /** Stops at the first error. */
   *script(script: string, onStatement: (sql: string) => void): Steps<void> {
     const commits = this.#commits;
+    const wasInTransaction = this.isInTransaction;
     try {
       for (const sql of statementsOf(script)) {
         onStatement(sql);
         yield* this.execute({ sql, kind: kindOf(sql) }, WITHOUT_ROWS);
       }
     } catch (error) {
+      if (!wasInTransaction && this.isInTransaction && hasCommit(script)) this.#giveUp();
       throw error instanceof SqlError && this.#commits > commits ? afterPartOfScript(error) : error;
     }
   }
@@ -146,13 +155,7 @@ export class SyncSession {
 
   /** Only while no cursor is open. */
   *define(defined: UserFunction): Steps<void> {
-    const { name } = defined;
     yield* this.#withSchema(() => this.#local.define(defined));
-    this.#barredFunctions.set(
-      name,
-      `the schema cannot use your function ${name}(), which other connections, replicas and backups lack: store its result in a column`,
-    );
-    if (this.#transaction?.kind === "writing") this.#barFunctions(this.#transaction.turn);
     this.#keepForCursor(null);
   }
 
@@ -165,7 +168,7 @@ export class SyncSession {
       this.#spareForCursor ??
       new StatementRunner(context, new LocalConnection(context, values, functions.list));
     this.#spareForCursor = null;
-    runner.local.values = values;
+    runner.local.setValues(values);
     const cursor = new Cursor(context, runner, pin, sql, () => this.#keepForCursor(runner));
     cursor.open(bind);
     return cursor;
@@ -244,6 +247,9 @@ export class SyncSession {
 
   *#controlOutside(statement: SqlText, isConfirmed: boolean): Steps<void> {
     const { kind, sql } = statement;
+    const isExpected = kind === "rollback" && this.#expectsRollback;
+    this.#expectsRollback = false;
+    if (isExpected) return;
     if (endsTransaction(kind)) throw sqliteError(Code.ERROR, `cannot ${kind} - no transaction is active`);
     if (kind === "release" || kind === "rollbackTo")
       throw sqliteError(Code.ERROR, `no such savepoint: ${savepointIn(sql)}`);
@@ -287,6 +293,7 @@ export class SyncSession {
       transaction.kind === "deferred" ? yield* this.#beginDeferred(transaction.isConfirmed) : transaction;
     const error = this.runner.run(open.view, statement, execution);
     if (!this.#local.isInTransaction) yield* this.#end(open, statement, error);
+    else if (kind === "commit") this.#giveUp();
     else if (error === null && this.#savepoints.length > 0) this.#followSavepoint(statement);
     if (error !== null) throw error;
   }
@@ -306,6 +313,7 @@ export class SyncSession {
     const { kind } = statement;
     const releasesAll = this.#savepoints.length > 0 && this.#followSavepoint(statement) === 0;
     if (endsTransaction(kind) || releasesAll) this.#transaction = null;
+    this.#expectsRollback = kind === "commit";
     if (releasesAll || !["rollback", "rollbackTo", "savepoint", "release"].includes(kind)) throw error;
   }
 
@@ -326,29 +334,26 @@ export class SyncSession {
     const isSurprise = error !== null && error.code !== "SQLITE_CONSTRAINT" && !endsTransaction(kind);
     if (isSurprise) return this.#abort(error);
     this.#transaction = null;
+    this.#expectsRollback = error !== null && kind === "commit";
     try {
       if (open.kind === "readOnly") this.#giveBack(open);
       else if (!(yield* this.#commit(open, error))) throw lostCommit();
     } catch (failure) {
-      if (!isControl(kind)) this.#abort(sqlErrorOf(failure));
+      if (isControl(kind)) this.#expectsRollback = true;
+      else this.#abort(sqlErrorOf(failure));
       throw failure;
     }
   }
 
   *#takeTurn(isConfirmed: boolean, timeoutMs = this.#timeoutMs): Steps<Writing> {
     const turn = yield* WriteTurn.take(this.#context, timeoutMs, isConfirmed);
-    this.#barFunctions(turn);
-    return { kind: "writing", view: turn.draft, turn, valuesBefore: this.#local.values };
-  }
-
-  #barFunctions({ barredFromSchema }: WriteTurn): void {
-    const own = this.#barredFunctions;
-    this.runner.barredFromSchema =
-      own.size === 0 ? barredFromSchema : new Map([...(barredFromSchema ?? []), ...own]);
+    this.runner.barredByReplica = turn.barredFromSchema;
+    const { values, hasTemporaryObjects } = this.#local;
+    return { kind: "writing", view: turn.draft, turn, before: { values, hasTemporaryObjects } };
   }
 
   /** Also after an `error`, because a statement may fail and still commit. Returns false if the commit got lost. */
-  *#commit({ turn, valuesBefore }: Writing, error: SqlError | null): Steps<boolean> {
+  *#commit({ turn, before }: Writing, error: SqlError | null): Steps<boolean> {
     const local = this.#local;
     let isApplied = false;
     try {
@@ -358,8 +363,8 @@ export class SyncSession {
       if (isApplied && turn.draft.commits > 0) this.#commits += 1;
       return isApplied;
     } finally {
-      local.settle(turn.draft, isApplied, valuesBefore);
-      if (!isApplied) this.runner.rowid = valuesBefore.rowid;
+      local.settle(turn.draft, isApplied, before);
+      if (!isApplied) this.runner.rowid = before.values.rowid;
       turn.end();
     }
   }
@@ -375,12 +380,13 @@ export class SyncSession {
     this.#giveBack(transaction);
   }
 
+  #giveUp(): void {
+    this.#abort(null);
+    this.#expectsRollback = true;
+  }
+
   #giveBack(open: Open): void {
     if (open.kind === "writing") open.turn.end();
     else this.#context.pins.release(open.pin);
   }
-}
-
-function savepointIn(sql: string): string {
-  return unquoted(firstTokens(sql, CONTROL_TOKENS).at(-1)!);
 }

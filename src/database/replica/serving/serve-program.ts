@@ -135,7 +135,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
     beginExclusive: (needsConnection) => control.withReadings(() => exclusive.begin(needsConnection)),
     endExclusiveRun: (run, hasSucceeded) => control.withReadings(() => exclusive.end(run, hasSucceeded)),
     migratorRows: migrator.rowsOf,
-    applyMigration: migrator.apply,
+    applyMigration: (migration) => running.add(migrator.apply(migration)),
   };
   const port: PortToProgram = new ThreadPort(end, calls, {
     defer: queueMicrotask,

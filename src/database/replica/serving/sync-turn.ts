@@ -33,6 +33,7 @@ export class SyncTurn {
   #stopIdleChecks = (): void => {};
   /** It is set from `commit` on, and has the outcome. */
   #committing: Promise<CommitStep> | null = null;
+  #hasOutcome = false;
   /** This answers the program's call that waits. */
   #answer: (step: CommitStep) => void = () => {};
   #awaitedPiece: { resolve(piece: Piece): void; reject(error: Error): void } | null = null;
@@ -75,8 +76,11 @@ export class SyncTurn {
   release(): void {
     this.isGone = true;
     this.#awaitedPiece?.reject(clientHasGone());
+    const { context, writers } = this.#parts.sessions;
+    // Rule 9: the program has not waited for the outcome.
+    if (this.#committing !== null && !this.#hasOutcome) context.pages.unknownCommits.add(this.#committing);
     if (this.#committing !== null) return;
-    this.#parts.sessions.writers.dropGone();
+    writers.dropGone();
     this.#end();
   }
 
@@ -88,7 +92,8 @@ export class SyncTurn {
     // The version says what the schema may use, and nothing is committed before it is known anyway.
     if (!isVersionKnown(context)) await untilVersionIsKnown(context, Number.POSITIVE_INFINITY);
     if (this.isGone) throw clientHasGone();
-    this.#endTurn = await writers.turnAhead(this, isConfirmed);
+    // Y3: the lock may outlast its leader, and the wait for another can be given up only before the commit.
+    this.#endTurn = await writers.turnAhead(this, isConfirmed || context.replica.leader === 0);
     context.turnHolder = this;
     if (this.isGone) return this.#leave();
     context.observations.noteLockWait(clock.now() - since);
@@ -113,18 +118,19 @@ export class SyncTurn {
     const { context } = sessions;
     let { turnActivity } = shared;
     let idleChecks = 0;
-    this.#stopIdleChecks = every(
-      context.replica.clock,
-      context.timeouts.idleTransactionMs / IDLE_CHECKS,
-      () => {
-        idleChecks =
-          turnActivity === shared.turnActivity && context.exclusiveWork === null ? idleChecks + 1 : 0;
-        turnActivity = shared.turnActivity;
-        if (idleChecks < IDLE_CHECKS) return;
-        shared.revokeTurn();
-        this.release();
-      },
-    );
+    const stopAlarm = context.exclusiveWork === null ? null : context.watchMigration();
+    const stopChecks = every(context.replica.clock, context.timeouts.idleTransactionMs / IDLE_CHECKS, () => {
+      idleChecks =
+        turnActivity === shared.turnActivity && context.exclusiveWork === null ? idleChecks + 1 : 0;
+      turnActivity = shared.turnActivity;
+      if (idleChecks < IDLE_CHECKS) return;
+      shared.revokeTurn();
+      this.release();
+    });
+    this.#stopIdleChecks = () => {
+      stopChecks();
+      stopAlarm?.();
+    };
   }
 
   #nextStep(): Promise<CommitStep> {
@@ -165,10 +171,11 @@ export class SyncTurn {
       return "applied";
     } catch (error) {
       this.#end();
-      if (isBusy(error) || error instanceof Skipped) await waits.checkMajority();
+      if (isBusy(error) || (error instanceof Skipped && signal.aborted)) await waits.checkMajority();
       if (error instanceof Skipped) return "skipped";
       throw error;
     } finally {
+      this.#hasOutcome = true;
       clock.cancel(timer);
       this.#end();
     }

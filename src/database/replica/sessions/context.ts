@@ -15,6 +15,9 @@ import type { ThreadContext } from "../workers/thread.js";
 import { ThreadPool } from "../workers/thread-pool.js";
 import { Freshness } from "./freshness.js";
 
+const LONG_MIGRATION =
+  "a statement in exclusively() has run for longer than statementTimeoutMs, and all writers wait for it: if it is stuck, restart this process";
+
 export interface SessionTimeouts extends Timeouts {
   readonly statementTimeoutMs: number;
   readonly maxAgeMs?: number;
@@ -162,6 +165,18 @@ export class Context implements GateAccess {
   newStream(): number {
     this.#streams += 1;
     return this.#streams;
+  }
+
+  /** For SQL without a time limit. Call the result when that has ended. */
+  watchMigration(): () => void {
+    const { clock } = this.replica;
+    const timer = clock.at(clock.now() + this.timeouts.statementTimeoutMs, () =>
+      this.raiseAlarm(LONG_MIGRATION),
+    );
+    return () => {
+      clock.cancel(timer);
+      this.alarms.delete(LONG_MIGRATION);
+    };
   }
 
   raiseAlarm(alarm: string): void {

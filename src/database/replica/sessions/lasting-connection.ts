@@ -6,13 +6,14 @@ import { MOST_ANSWER_BYTES } from "../../../sql/api/listen-options.js";
 import type { Query } from "../../../sql/hrana/backend.js";
 import { NO_RESULT, type Outcome } from "../../../sql/queries/results.js";
 import { busy, SqlError } from "../../../sql/queries/sql-error.js";
-import { firstTokens, headOf, statementsOf, unquoted } from "../../engine/sql-text.js";
+import { headOf } from "../../engine/sql-text.js";
 import {
-  CONTROL_TOKENS,
+  hasCommit,
   isControl,
   isDeferredBegin,
   kindOf,
   type StatementKind,
+  savepointIn,
 } from "../../engine/statement-kind.js";
 import { plainQuery } from "../../tasks/runner.js";
 import type { Context } from "./context.js";
@@ -129,7 +130,7 @@ export class LastingConnection {
 
   async #control(query: Query, kind: StatementKind): Promise<Outcome> {
     const { session } = this;
-    const name = unquoted(firstTokens(query.sql, CONTROL_TOKENS).at(-1)!).toLowerCase();
+    const name = savepointIn(query.sql).toLowerCase();
     if (session.isAutocommit) return this.#controlOutside(query, kind, name);
     const level = this.#levels.lastIndexOf(name);
     const outcome = await this.#run(query);
@@ -168,9 +169,4 @@ export class LastingConnection {
     this.session.endTransaction(null);
     this.#expectsRollback = true;
   }
-}
-
-function hasCommit(script: string): boolean {
-  for (const sql of statementsOf(script)) if (kindOf(sql) === "commit") return true;
-  return false;
 }

@@ -21,7 +21,7 @@ import {
   kindOf,
   type StatementKind,
 } from "../../engine/statement-kind.js";
-import type { StreamValues } from "../../engine/stream-values.js";
+import { type StreamValues, withForeignKeys } from "../../engine/stream-values.js";
 import { errorOf, type Form, type Task, type TaskResult } from "../../tasks/messages.js";
 import { plainQuery } from "../../tasks/runner.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
@@ -317,8 +317,7 @@ export class Session {
    * fail, as a read does while there is no leader: the migration's deletes would cascade.
    */
   async #switchForeignKeys(isOn: boolean): Promise<null> {
-    const { foreign_keys: _before, ...others } = this.values.pragmas;
-    this.values = { ...this.values, pragmas: isOn ? others : { ...others, foreign_keys: 0 } };
+    this.values = withForeignKeys(this.values, isOn);
     // If it gets no turn now, the next statement asks again, and reports the error.
     if (this.#endTurn === null && this.#keepsTurn(this.values)) await this.#takeTurn().catch(sqlErrorOf);
     return null;

@@ -7,9 +7,6 @@ import { Attempt, Skipped, type Turn } from "./attempt.js";
 import type { Context } from "./context.js";
 import { VectorGate } from "./vector-gate.js";
 
-const LONG_MIGRATION =
-  "a statement in exclusively() has run for longer than statementTimeoutMs, and all writers wait for it: if it is stuck, restart this process";
-
 export class WorkerAttempt extends Attempt {
   readonly #context: Context;
   readonly #vectors: VectorGate;
@@ -40,16 +37,9 @@ export class WorkerAttempt extends Attempt {
       { kind: "run", snapshot: this.pinned, draft: this.id, ahead, tasks: this.#vectors.restrict(tasks) },
       clients,
     );
-    if (!clients.some(({ isUnlimited }) => isUnlimited)) return running;
-    const context = this.#context;
-    const { clock } = context.replica;
-    const timer = clock.at(clock.now() + context.timeouts.statementTimeoutMs, () =>
-      context.raiseAlarm(LONG_MIGRATION),
-    );
-    return running.finally(() => {
-      clock.cancel(timer);
-      context.alarms.delete(LONG_MIGRATION);
-    });
+    return clients.some(({ isUnlimited }) => isUnlimited)
+      ? running.finally(this.#context.watchMigration())
+      : running;
   }
 
   /** Commits the changes of the last run. */

@@ -14,13 +14,15 @@ export class UnknownCommits {
   #fenced = -1;
   /** The fence that is in flight, which all reads share unless a later commit needs another. */
   #fence: { readonly count: number; readonly done: Promise<void> } | null = null;
+  #running: Promise<unknown> | undefined;
 
   constructor(replica: PageReplica) {
     this.#replica = replica;
   }
 
-  /** Call this before a client is told. */
-  add(): void {
+  /** Call this before a client is told. If the commit is still `running`, the fence comes after it. */
+  add(running?: Promise<unknown>): void {
+    if (running !== undefined) this.#running = Promise.allSettled([this.#running, running]);
     this.#count += 1;
     this.#replica.waiters.wake();
   }
@@ -42,6 +44,7 @@ export class UnknownCommits {
 
   async #propose(count: number): Promise<void> {
     try {
+      if (this.#running !== undefined) await this.#running;
       // No transaction has this id, so the entry changes nothing.
       await propose(
         this.#replica,

@@ -1,0 +1,211 @@
+// Synchronous connections with real threads, together with the rest of the database.
+import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type TestContext, test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import type { Worker } from "node:worker_threads";
+import { Registry } from "prom-client";
+import { freePort } from "../../test/support/free-port.js";
+import { startMockBucket } from "../../test/support/mock-bucket.js";
+import { scratchFolder } from "../../test/support/scratch-folder.js";
+import { until } from "../../test/support/until.js";
+import { ENDLESS } from "./cluster-for-tests.js";
+import { type DatabaseOptions, openDatabase, type ReplicatedDatabase, type SyncDatabase } from "./index.js";
+
+/** A starved machine must not fail the start. */
+const PATIENT = { timeout: 60_000 };
+
+function start(t: TestContext, options: Partial<DatabaseOptions>): ReplicatedDatabase {
+  const database = openDatabase({ dataDir: ":memory:", ...options }).on("fault", () => {});
+  t.after(() => database.close());
+  return database;
+}
+
+/** It does not wait for `ready()`. */
+function open(t: TestContext, options: Partial<DatabaseOptions> = {}) {
+  const database = start(t, options);
+  return { database, db: database.connectSync(PATIENT).exec("CREATE TABLE t (a)") };
+}
+
+function column(db: SyncDatabase, sql = "SELECT a FROM t"): unknown[] {
+  return db.prepare(sql).pluck().all();
+}
+
+function block(ms: number): void {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+test("three replicas in one callback see each other's writes, also one in pieces beside an iterator", async (t) => {
+  const members: Record<number, string> = {};
+  for (const id of [1, 2, 3]) members[id] = `127.0.0.1:${await freePort()}`;
+  const databases = [1, 2, 3].map((id) => start(t, { id, members, dataDir: scratchFolder() }));
+  const [one, two, three] = databases.map((database) => database.connectSync(PATIENT));
+  one!.exec("CREATE TABLE t (a)");
+  for (const [i, db] of [two!, three!, two!].entries()) {
+    db.prepare("INSERT INTO t VALUES (?)").run(i);
+    assert.equal(column(one!).at(-1), i);
+  }
+  const old = one!.prepare("SELECT a FROM t").pluck().iterate();
+  two!.exec("UPDATE t SET a = randomblob(2e6)");
+  assert.deepEqual(column(one!, "SELECT sum(length(a)) FROM t"), [6e6]);
+  assert.deepEqual([...old], [0, 1, 2]);
+});
+
+test("a write wakes live queries, and is seen with maxAgeMs and by a read-only connection", async (t) => {
+  const { database, db } = open(t, { maxAgeMs: 60_000 });
+  const reader = new database.betterSqlite3("ignored.db", { readonly: true });
+  const watching = database.watch(() => column(reader), { tables: ["t"] });
+  assert.deepEqual((await watching.next()).value, []);
+  db.exec("INSERT INTO t VALUES (1)");
+  assert.deepEqual(reader.transaction(column)(reader), [1]);
+  assert.deepEqual((await watching.next()).value, [1]);
+  assert.throws(() => reader.exec("DELETE FROM t"), { code: "SQLITE_READONLY" });
+  assert.throws(() => reader.exec("nonsense"), database.betterSqlite3.SqliteError);
+});
+
+test("statements are limited, logged and counted, and exclusively lifts the limits", async (t) => {
+  const slow: unknown[] = [];
+  const metrics = new Registry();
+  const logger = { info() {}, error() {}, warn: ({ sql }: { sql?: string }) => slow.push(sql) };
+  const { database, db } = open(t, {
+    statementTimeoutMs: 300,
+    slowStatementMs: 300,
+    idleTransactionMs: 300,
+    metrics,
+    logger,
+  });
+  assert.throws(() => db.exec(`INSERT INTO t ${ENDLESS}`), { code: "SQLITE_INTERRUPT" });
+  db.function("pause", (i) => block(i === 1 ? 700 : 0));
+  const long =
+    "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 999) SELECT count(pause(i)) FROM n";
+  assert.throws(() => db.exec(long), { code: "SQLITE_INTERRUPT" });
+  await database.exclusively(() => db.exec(`INSERT INTO t ${long}`));
+  assert.deepEqual(column(db), [0]);
+  assert.ok(slow.includes(long.replace(/\d+/g, "?")));
+  assert.match(await metrics.metrics(), /synod_sql_errors_total\{.*SQLITE_INTERRUPT.*\} 2/);
+});
+
+test("a forgotten transaction lets other writers go on, and fails until it is rolled back", async (t) => {
+  const { database, db } = open(t, { idleTransactionMs: 500 });
+  const other = new database.sqlite3.Database("synod");
+  const exec = promisify(other.exec.bind(other));
+  db.exec("BEGIN; INSERT INTO t VALUES ('lost')");
+  await exec("INSERT INTO t VALUES ('other')");
+  assert.throws(() => db.exec("INSERT INTO t VALUES ('half')"), /idleTransactionMs/);
+  db.exec("ROLLBACK");
+  assert.deepEqual(column(db), ["other"]);
+});
+
+test("a failed COMMIT or script ends its transaction, and the ROLLBACK of an ORM does not hide the error", (t) => {
+  const { database, db } = open(t);
+  db.exec("CREATE TABLE u (id PRIMARY KEY, parent REFERENCES u DEFERRABLE INITIALLY DEFERRED)");
+  db.exec("BEGIN; INSERT INTO u VALUES (1, 2)");
+  for (const sql of ["COMMIT", "BEGIN; INSERT INTO t VALUES (1); nonsense; COMMIT"]) {
+    assert.throws(() => db.exec(sql), /FOREIGN KEY|syntax error/);
+    database.connectSync().exec("INSERT INTO t VALUES (2)");
+    db.exec("ROLLBACK");
+    assert.throws(() => db.exec("ROLLBACK"), /no transaction is active/);
+  }
+  assert.deepEqual(column(db), [2, 2]);
+});
+
+test("Y2: a write does not wait for a transaction of its own thread", async (t) => {
+  const { database, db } = open(t);
+  const other = new database.sqlite3.Database("synod");
+  const exec = promisify(other.exec.bind(other));
+  const second = database.connectSync();
+  const refusal = { code: "SQLITE_BUSY", message: /another transaction of this process/ };
+  await exec("BEGIN; INSERT INTO t VALUES (1)");
+  assert.throws(() => db.exec("INSERT INTO t VALUES (2)"), refusal);
+  await exec("COMMIT");
+  db.function("write", () => void second.exec("DELETE FROM t"));
+  db.function("read", () => column(second)[0]);
+  assert.throws(() => db.exec("INSERT INTO t VALUES (write())"), refusal);
+  db.exec("INSERT INTO t VALUES (read() + 2)");
+  assert.deepEqual(column(db), [1, 3]);
+});
+
+test("Y2: a network and a start that need the program's thread are refused, and backups get their keys", async (t) => {
+  const network = { async open() {}, connect() {}, disconnect() {}, send() {}, async close() {} };
+  assert.throws(
+    start(t, { dataDir: scratchFolder(), id: 1, members: { 1: "a" }, network }).connectSync,
+    /option network/,
+  );
+  const bucket = await startMockBucket();
+  t.after(() => bucket.close());
+  Object.assign(process.env, bucket.env, {
+    HOME: scratchFolder(),
+    AWS_ACCESS_KEY_ID: "",
+    AWS_EC2_METADATA_DISABLED: "true",
+  });
+  const credentials = () => ({ accessKeyId: "own", secretAccessKey: "made up" });
+  const path = "s3://backups/shop/";
+  const { database } = open(t, { dataDir: scratchFolder(), backups: { to: path, credentials } });
+  await until(() => bucket.objects.size === 1 && [...bucket.objects.keys()][0]!.endsWith(".snap"));
+  await database.close();
+  const restored = start(t, { dataDir: scratchFolder(), restore: { path, credentials } });
+  assert.throws(restored.connectSync, /await database\.ready\(\)/);
+  await restored.ready();
+  assert.deepEqual(column(restored.connectSync(), "PRAGMA quick_check"), ["ok"]);
+});
+
+test("Y5: the schema never needs a function of the program", (t) => {
+  const { database, db } = open(t);
+  db.function("Mine", { deterministic: true }, (a) => a);
+  for (const sql of [
+    "CREATE VIEW v AS SELECT mine(a) FROM t",
+    'CREATE INDEX i ON t ("MINE"(a))',
+    "CREATE TABLE u (a CHECK (mine(a)))",
+    "CREATE TABLE u (a DEFAULT (mine(1)))",
+    "ALTER TABLE t ADD b AS (mine(a))",
+    "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT defined_later(1); END",
+    "CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT mine(1); END",
+  ])
+    assert.throws(() => db.exec(sql), /only built-in functions|unsafe use of/, sql);
+  db.exec(`CREATE VIRTUAL TABLE words USING fts5(a);
+    CREATE VIEW v AS SELECT bm25(words), a ->> 1, CURRENT_TIME, uuid(), iif(a LIKE 1, 2, 3), rank() OVER ()
+    FROM words, json_each(a) WHERE words MATCH 'a' AND a REGEXP vector32(a)`);
+  db.exec("CREATE TABLE copied AS SELECT mine(1) AS a; CREATE INDEX i ON t (lower(a))");
+  assert.throws(() => db.function("lower", String), /schema uses lower/);
+  db.function("upper", String);
+  database.connectSync().exec("CREATE TABLE u (a CHECK (upper(a) = a))");
+  assert.throws(() => db.exec("INSERT INTO u VALUES ('a')"), /schema uses upper/);
+});
+
+test("a stack overflow in a statement leaves the connection usable, and writes nothing", (t) => {
+  const { database, db } = open(t);
+  const overflow = (): number => 1 + overflow();
+  db.function("overflow", overflow);
+  assert.throws(() => db.exec("INSERT INTO t VALUES (1), (overflow())"), RangeError);
+  const read = db.prepare("SELECT count(*) FROM t").pluck();
+  const descend = (): number => (read.get() as number) + descend();
+  assert.throws(db.transaction(() => db.exec("INSERT INTO t VALUES (2)") && descend()));
+  database.connectSync().exec("INSERT INTO t VALUES (vector_extract('[3]'))");
+  assert.deepEqual(column(db), ["[3]"]);
+});
+
+test("what cannot work names the way out", (t) => {
+  const { database, db } = open(t);
+  assert.throws(() => db.loadExtension("vec0"), /function\(\)/);
+  assert.throws(() => db.table("files", {}), /json_each/);
+  assert.throws(() => db.serialize(), /snapshot/);
+  assert.throws(() => db.backup("copy.db"), /option backups/);
+  assert.throws(() => database.connectSync({ timeout: -1 }), /"timeout"/);
+});
+
+test("calls fail after a failed start, a close and the death of the thread", async (t) => {
+  assert.throws(() => open(t, { dataDir: process.execPath }), { code: "CLOSED", message: /directory/ });
+  const closed = open(t);
+  closed.db.exec("BEGIN; INSERT INTO t VALUES (1)");
+  await closed.database.close();
+  assert.throws(() => closed.db.exec("COMMIT"), { code: "CLOSED" });
+  closed.db.exec("ROLLBACK").prepare("PRAGMA foreign_keys = ON").run();
+  assert.equal(closed.db.close().open, false);
+  await sleep(0);
+  const started = once(process, "worker");
+  const { database, db } = open(t, { dataDir: scratchFolder() });
+  const [thread] = (await started) as [Worker];
+  await Promise.all([thread.terminate(), database.crashed]);
+  assert.throws(() => column(db), { code: "CLOSED" });
+});
