@@ -13,7 +13,6 @@ export {
   checkReplica,
   firstReadings,
   type OwnOptions,
-  type Readings,
   type ReplicaOptions,
 } from "../check-replica.js";
 export { type StartedReplica, startReplica } from "../create-replica.js";
@@ -21,7 +20,6 @@ export { diskTimes } from "../node/directory/disk-times.js";
 export { ListenError } from "../node/network/listen-error.js";
 export { NODE_PLATFORM, type Platform } from "../node/platform.js";
 export { REPLICA_OPTIONS, timesOf } from "../node/replica-options.js";
-export type { CredentialsProvider, StoreCredentials } from "../node/s3/credentials-option.js";
 export type { ReadOptions, ReadyOptions } from "../replica/calls/call-options.js";
 export { hearReports, REPORT_MS, reportToLeader } from "../replica/calls/leader-reports.js";
 export { Waiters } from "../replica/calls/waiters.js";
@@ -42,13 +40,12 @@ export { REPLICA_SIZES } from "../replica/sizes.js";
 export { type Ask, keepAsking, newestAssignment } from "../replica/startup/asking.js";
 export { JoinInterrupted } from "../replica/startup/decide.js";
 export { WitnessMachine } from "../replica/state/witness-machine.js";
-export {
-  Listeners,
-  type Logger,
-  type ReplicaEvents,
-  type ReplicaMeasurements,
-  type ReplicaStatus,
-  type StateSnapshot,
+export type {
+  Logger,
+  ReplicaEvents,
+  ReplicaMeasurements,
+  ReplicaStatus,
+  StateSnapshot,
 } from "../replica/status.js";
 export { decodeMessage, encodeMessage } from "../wire/message-codec.js";
 export type { BundleMessage, PeerMessage } from "../wire/peer-message.js";
