@@ -101,13 +101,19 @@ test("a failed COMMIT or script ends its transaction, and the ROLLBACK of an ORM
   const { database, db } = open(t);
   db.exec("CREATE TABLE u (id PRIMARY KEY, parent REFERENCES u DEFERRABLE INITIALLY DEFERRED)");
   db.exec("BEGIN; INSERT INTO u VALUES (1, 2)");
-  for (const sql of ["COMMIT", "BEGIN; INSERT INTO t VALUES (1); nonsense; COMMIT"]) {
+  for (const sql of [
+    "COMMIT",
+    "BEGIN; INSERT INTO t VALUES (1); nonsense; COMMIT",
+    "SAVEPOINT s; INSERT INTO u VALUES (1, 2); RELEASE s",
+  ]) {
     assert.throws(() => db.exec(sql), /FOREIGN KEY|syntax error/);
     database.connectSync().exec("INSERT INTO t VALUES (2)");
     db.exec("ROLLBACK");
     assert.throws(() => db.exec("ROLLBACK"), /no transaction is active/);
   }
-  assert.deepEqual(column(db), [2, 2]);
+  assert.deepEqual(column(db), [2, 2, 2]);
+  assert.throws(() => db.exec("BEGIN; COMMIT; BEGIN; nonsense"), /syntax error/);
+  assert.ok(db.inTransaction, "the script has meant to leave it open");
 });
 
 test("Y2: a write does not wait for a transaction of its own thread", async (t) => {
@@ -164,13 +170,14 @@ test("Y5: the schema never needs a function of the program", (t) => {
   ])
     assert.throws(() => db.exec(sql), /only built-in functions|unsafe use of/, sql);
   db.exec(`CREATE VIRTUAL TABLE words USING fts5(a);
-    CREATE VIEW v AS SELECT bm25(words), a ->> 1, CURRENT_TIME, uuid(), iif(a LIKE 1, 2, 3), rank() OVER ()
+    CREATE VIEW v AS SELECT bm25(words), a ->> 1, CURRENT_TIME, uuid(), iif(a LIKE 1, 2, 3), sum(a) OVER (ROWS (1) PRECEDING)
     FROM words, json_each(a) WHERE words MATCH 'a' AND a REGEXP vector32(a)`);
   db.exec("CREATE TABLE copied AS SELECT mine(1) AS a; CREATE INDEX i ON t (lower(a))");
   assert.throws(() => db.function("lower", String), /schema uses lower/);
   db.function("upper", String);
   database.connectSync().exec("CREATE TABLE u (a CHECK (upper(a) = a))");
-  assert.throws(() => db.exec("INSERT INTO u VALUES ('a')"), /schema uses upper/);
+  for (const sql of ["INSERT INTO u VALUES ('a')", "SELECT * FROM u", "SELECT * FROM u"])
+    assert.throws(() => db.exec(sql), /schema uses upper/);
 });
 
 test("a stack overflow in a statement leaves the connection usable, and writes nothing", (t) => {

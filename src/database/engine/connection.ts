@@ -181,8 +181,8 @@ export class Connection {
       const compiled = cached ?? this.#compile(sql, conditions);
       const outcome = orError(() => this.#run(compiled, sql, conditions, execution));
       compiled.prepared.reset();
-      this.#noteEffects(compiled.facts);
       if (cached === undefined) this.#keep(sql, compiled);
+      this.#noteEffects(compiled.facts);
       return orThrow(outcome);
     });
   }

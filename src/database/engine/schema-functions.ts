@@ -112,7 +112,8 @@ class Scanner {
     const { callee } = this.#level;
     const afterAs = this.#peek(this.#peek(2) === "materialized" ? 3 : 2);
     const isCommonTable = this.#peek(1) === "as" && (afterAs === "(" || afterAs === "not");
-    if (callee !== null && !isCommonTable) this.#found.add(callee);
+    const isFrame = ["rows", "range", "groups"].includes(callee ?? "") && this.#peek(1) === "preceding";
+    if (callee !== null && !isCommonTable && !isFrame) this.#found.add(callee);
     this.#level = this.#outer.pop() ?? this.#level;
     this.#isAfterOperand = true;
   }

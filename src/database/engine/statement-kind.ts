@@ -69,12 +69,17 @@ export function endsTransaction(kind: StatementKind): boolean {
 
 /** Null unless the statement turns foreign keys on or off, in the words that clients and ORMs use. */
 export function foreignKeysSetBy(sql: string): boolean | null {
-  const value = /^PRAGMA FOREIGN_KEYS = (ON|OFF|1|0)$/.exec(headOf(sql, 5))?.[1];
-  return value === undefined ? null : value === "ON" || value === "1";
+  const value = /^PRAGMA FOREIGN_KEYS = (ON|OFF|1|0|TRUE|FALSE)$/.exec(headOf(sql, 5))?.[1];
+  return value === undefined ? null : ["ON", "1", "TRUE"].includes(value);
 }
 
-export function hasCommit(script: string): boolean {
-  for (const sql of statementsOf(script)) if (kindOf(sql) === "commit") return true;
+/** It ignores the first `skipped` statements. */
+export function hasCommit(script: string, skipped = 0): boolean {
+  let count = 0;
+  for (const sql of statementsOf(script)) {
+    count += 1;
+    if (count > skipped && kindOf(sql) === "commit") return true;
+  }
   return false;
 }
 

@@ -52,6 +52,8 @@ export class QuickReads {
   #nextRefresh: Promise<number> | null = null;
   /** The last read has needed a block that only the replica's thread has. */
   #hasMissedBlock = false;
+  /** Rule 9: a refresh has followed so many of `abandonedCommits`. */
+  #fencedCommits = 0;
   readonly inPlace: InPlace;
   readonly observations = new Observations();
 
@@ -74,6 +76,7 @@ export class QuickReads {
     if (snapshot === null || !replica.isOpen) return {};
     let { version } = snapshot;
     try {
+      if (this.#fencedCommits < replica.abandonedCommits) await this.#refresh();
       if (replica.clock.now() >= freshUntil || !this.#isAttached) version = await this.#refresh();
     } catch (error) {
       if (!replica.port.isOpen) return {};
@@ -98,8 +101,10 @@ export class QuickReads {
   #refresh(): Promise<number> {
     this.#nextRefresh ??= Promise.resolve().then(async () => {
       this.#nextRefresh = null;
+      const { abandonedCommits } = this.#replica;
       const { version, access } = await this.#replica.port.ask("refresh", !this.#isAttached);
       if (access !== null && this.#replica.isOpen) this.#attach(access);
+      this.#fencedCommits = abandonedCommits;
       return version;
     });
     return this.#nextRefresh;

@@ -49,6 +49,8 @@ export class RemoteReplica {
   #sentClock: ClockReading | undefined;
   #sentEnvironment = "";
   #closing: Promise<void> | null = null;
+  /** This counts the commits whose answer a synchronous call has given up on, unknown to the published state. */
+  abandonedCommits = 0;
 
   constructor(options: RemoteReplicaOptions, host: ReplicaHost) {
     const { clock, shared } = options;

@@ -38,7 +38,8 @@ export class RowIterator implements IterableIterator<unknown> {
     return this.#link.call(() => {
       let next: IteratorResult<unknown, undefined> | undefined;
       try {
-        this.#link.session.runner.showActivity();
+        const { isInTransaction, runner } = this.#link.session;
+        if (isInTransaction) runner.showActivity();
         next = this.#source.next();
         return next;
       } finally {

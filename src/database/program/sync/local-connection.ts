@@ -55,7 +55,7 @@ export class LocalConnection {
       if (this.functions.list.length > 0 && view instanceof Draft) this.#checkSchema(this.functions.list);
       outcome = work(connection);
     } catch (thrown) {
-      outcome = withoutFalseAlarm(this.#context.errorOf(thrown));
+      outcome = this.#context.errorOf(thrown);
     }
     if (this.connection?.handle.isBroken) this.close();
     else if (this.connection === null && !(outcome instanceof SqlError))
@@ -63,7 +63,7 @@ export class LocalConnection {
         Code.INTERNAL,
         "SQLite has failed in another statement, which a function of this one has run",
       );
-    return outcome;
+    return outcome instanceof SqlError ? withoutFalseAlarm(outcome) : outcome;
   }
 
   /** Only outside a transaction. */

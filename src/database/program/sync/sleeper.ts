@@ -44,12 +44,13 @@ export class Sleeper {
         if (delivery === undefined) break;
         port.receive(delivery);
       }
-      if (this.#silentMs >= MAX_SILENCE_MS)
-        wait.reject(wait.mayCommit ? new OutcomeUnknown(SILENT) : new Unavailable(SILENT));
       if (wait.outcome !== null) return;
+      if (this.#silentMs >= MAX_SILENCE_MS) break;
       shared.giveSignOfLife();
       shared.sleepUntilRing(rings, NAP_MS);
       this.#silentMs += NAP_MS;
     }
+    if (wait.mayCommit) this.#replica.abandonedCommits += 1;
+    wait.reject(wait.mayCommit ? new OutcomeUnknown(SILENT) : new Unavailable(SILENT));
   }
 }

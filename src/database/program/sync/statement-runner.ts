@@ -111,6 +111,6 @@ export class StatementRunner implements Conditions {
   /** Y5. */
   #refusalInSchema(name: string): string | undefined {
     if (this.local.isBuiltIn(name)) return this.barredByReplica?.get(name);
-    return `the schema can use only built-in functions, because other connections, replicas and backups lack your ${name}(): store its result in a column`;
+    return `the schema can use only built-in functions, which all connections, replicas and backups have: correct the name ${name}(), or store your function's result in a column`;
   }
 }

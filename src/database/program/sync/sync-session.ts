@@ -135,13 +135,15 @@ export class SyncSession {
   *script(script: string, onStatement: (sql: string) => void): Steps<void> {
     const commits = this.#commits;
     const wasInTransaction = this.isInTransaction;
+    let done = 0;
     try {
       for (const sql of statementsOf(script)) {
         onStatement(sql);
         yield* this.execute({ sql, kind: kindOf(sql) }, WITHOUT_ROWS);
+        done += 1;
       }
     } catch (error) {
-      if (!wasInTransaction && this.isInTransaction && hasCommit(script)) this.#giveUp();
+      if (!wasInTransaction && this.isInTransaction && hasCommit(script, done)) this.#giveUp();
       throw error instanceof SqlError && this.#commits > commits ? afterPartOfScript(error) : error;
     }
   }
@@ -293,7 +295,7 @@ export class SyncSession {
       transaction.kind === "deferred" ? yield* this.#beginDeferred(transaction.isConfirmed) : transaction;
     const error = this.runner.run(open.view, statement, execution);
     if (!this.#local.isInTransaction) yield* this.#end(open, statement, error);
-    else if (kind === "commit") this.#giveUp();
+    else if (error !== null && this.#isCommit(statement)) this.#giveUp();
     else if (error === null && this.#savepoints.length > 0) this.#followSavepoint(statement);
     if (error !== null) throw error;
   }
@@ -313,8 +315,15 @@ export class SyncSession {
     const { kind } = statement;
     const releasesAll = this.#savepoints.length > 0 && this.#followSavepoint(statement) === 0;
     if (endsTransaction(kind) || releasesAll) this.#transaction = null;
-    this.#expectsRollback = kind === "commit";
+    this.#expectsRollback = kind === "commit" || releasesAll;
     if (releasesAll || !["rollback", "rollbackTo", "savepoint", "release"].includes(kind)) throw error;
+  }
+
+  #isCommit({ kind, sql }: SqlText): boolean {
+    return (
+      kind === "commit" ||
+      (kind === "release" && this.#savepoints.lastIndexOf(savepointIn(sql).toLowerCase()) === 0)
+    );
   }
 
   /** Returns how many are open afterwards. */
