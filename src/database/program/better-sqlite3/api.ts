@@ -3,6 +3,10 @@
 /** Whatever a function of yours takes. SQL decides that, so the compiler cannot check it. */
 type Unchecked = ReturnType<typeof JSON.parse>;
 type AnyFunction = (...values: Unchecked[]) => unknown;
+/** Not `Parameters`: the compiler matches this with its like in @types/better-sqlite3 only if both have one form. */
+type ArgumentsOf<Work extends AnyFunction> = Work extends (...values: infer Values) => unknown
+  ? Values
+  : never;
 
 /** The options of `connectSync`. */
 export interface SyncOptions {
@@ -12,6 +16,8 @@ export interface SyncOptions {
   readonly timeout?: number | undefined;
   /** Gets each statement, with its values, before it runs. */
   readonly verbose?: ((sql: string) => void) | null | undefined;
+  /** It has no effect, because the database always exists. */
+  readonly fileMustExist?: boolean | undefined;
 }
 
 /** What a statement has done. */
@@ -58,11 +64,11 @@ export interface SyncStatement<Values extends unknown[] = unknown[], Row = unkno
 
 /** Runs its function in a transaction, or in a savepoint if one is open. */
 export interface SyncTransaction<Work extends AnyFunction> {
-  (...values: Parameters<Work>): ReturnType<Work>;
-  default(...values: Parameters<Work>): ReturnType<Work>;
-  deferred(...values: Parameters<Work>): ReturnType<Work>;
-  immediate(...values: Parameters<Work>): ReturnType<Work>;
-  exclusive(...values: Parameters<Work>): ReturnType<Work>;
+  (...values: ArgumentsOf<Work>): ReturnType<Work>;
+  default(...values: ArgumentsOf<Work>): ReturnType<Work>;
+  deferred(...values: ArgumentsOf<Work>): ReturnType<Work>;
+  immediate(...values: ArgumentsOf<Work>): ReturnType<Work>;
+  exclusive(...values: ArgumentsOf<Work>): ReturnType<Work>;
 }
 
 /** The options of an SQL function of yours. */
@@ -117,10 +123,15 @@ export interface SyncDatabase {
   backup(path: string, options?: unknown): never;
 }
 
+/** It inherits the static members of `Error`, which depend on the program's types. */
+interface SqliteErrorClass extends Omit<ErrorConstructor, "prototype"> {
+  new (message: string, code: string): Error & { code: string };
+}
+
 /** What the package better-sqlite3 exports. The file's name is ignored. */
 export interface BetterSqlite3Module {
   new (filename?: unknown, options?: SyncOptions): SyncDatabase;
   (filename?: unknown, options?: SyncOptions): SyncDatabase;
   readonly prototype: SyncDatabase;
-  readonly SqliteError: new (message: string, code: string) => Error & { code: string };
+  readonly SqliteError: SqliteErrorClass;
 }
