@@ -16,6 +16,7 @@ import { benchDatabase } from "./database.js";
 import { benchLargeDatabase } from "./large.js";
 import type { Measured, Requests } from "./member.js";
 import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
+import { benchSync } from "./sync.js";
 import { benchBusyApplication } from "./zones/busy.js";
 import { benchZones } from "./zones/zones.js";
 
@@ -47,6 +48,7 @@ export async function benchSqlite(args: string[]): Promise<number> {
     commands: () => benchCommands(ms, megabytes),
     application: () => benchBusyApplication(ms),
     database: () => benchDatabase(ms),
+    sync: () => benchSync(ms),
     large: () => benchLargeDatabase(megabytes ?? 1000),
     archive: () => benchArchive(ms),
     postgresql: () => benchZones(ms),

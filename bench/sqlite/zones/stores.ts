@@ -1,6 +1,6 @@
 // What the application needs of its database, on Synod and on PostgreSQL.
 import { createRequire } from "node:module";
-import { openDatabase } from "../../../src/database/index.js";
+import { openDatabase, type ReplicatedDatabase } from "../../../src/database/index.js";
 import { IDS, ownPlace } from "../../../test/support/member-processes.js";
 import { clientOn, type Executor } from "../libsql-client.js";
 import { PRIMARY } from "./places.js";
@@ -33,18 +33,31 @@ export const STORES = {
   PostgreSQL: postgresStore,
   Synod: (site: Site): Promise<Store> => synodStore(site, {}),
   "Synod with `maxAgeMs` and `catchUp`": (site: Site): Promise<Store> => synodStore(site, { maxAgeMs: 1000 }),
+  "Synod with `connectSync`": syncStore,
 };
 export type StoreName = keyof typeof STORES;
 
-async function synodStore(
-  { packages, port, distance }: Site,
+async function replicaAt(
+  { port, distance }: Site,
   options: { maxAgeMs?: number },
-): Promise<Store> {
+): Promise<ReplicatedDatabase> {
   const place = ownPlace();
   const members = Object.fromEntries(IDS.map((id) => [id, `127.0.0.1:${port + id + distance}`]));
   const database = openDatabase({ ...place, members, listen: place.members[place.id], ...options });
   await database.ready();
-  const client = clientOn(packages, database.fetch);
+  return database;
+}
+
+async function leadershipOf(database: ReplicatedDatabase): ReturnType<Store["leadership"]> {
+  // A replica that was blocked may not have heard of the last election yet.
+  await database.catchUp();
+  const { leader, ballot } = database.status();
+  return { leader, ballot };
+}
+
+async function synodStore(site: Site, options: { maxAgeMs?: number }): Promise<Store> {
+  const database = await replicaAt(site, options);
+  const client = clientOn(site.packages, database.fetch);
   const queryOn =
     (executor: Executor): Query =>
     (sql, ...args) =>
@@ -60,12 +73,29 @@ async function synodStore(
       for (const statement of statements) await queryOn(transaction)(...statement);
       await transaction.commit();
     },
-    async leadership() {
-      // A replica that was blocked may not have heard of the last election yet.
-      await database.catchUp();
-      const { leader, ballot } = database.status();
-      return { leader, ballot };
-    },
+    leadership: () => leadershipOf(database),
+  };
+}
+
+/** Like an ORM, and like the other stores, it prepares a statement for each query. */
+async function syncStore(site: Site): Promise<Store> {
+  const database = await replicaAt(site, {});
+  const db = database.connectSync();
+  const run = ([sql, ...args]: Statement): unknown => {
+    const prepared = db.prepare(sql);
+    // For better-sqlite3, `$1` is a parameter with the name "1".
+    const values = Object.fromEntries(args.map((value, i) => [i + 1, value]));
+    return prepared.reader ? prepared.all(values) : prepared.run(values);
+  };
+  const runAll = db.transaction((statements: readonly Statement[]) => {
+    for (const statement of statements) run(statement);
+  });
+  return {
+    serial: "INTEGER",
+    query: async (...statement) => run(statement),
+    async beginRequest() {},
+    transact: async (statements) => runAll(statements),
+    leadership: () => leadershipOf(database),
   };
 }
 
