@@ -12,6 +12,25 @@ import { guideProject, type Project } from "./project.js";
 const NEXT = "node_modules/next/dist/bin/next";
 const VITE = "node_modules/vite/bin/vite.js";
 const LAYOUT = "export default ({ children }) => <html><body>{children}</body></html>;";
+/** It sets a synchronous connection up when it is loaded, which `next build` does too. */
+const SYNC_PAGE = `import { drizzle } from "drizzle-orm/better-sqlite3";
+import { sqliteTable, text } from "drizzle-orm/sqlite-core";
+import { connection } from "next/server";
+import { database } from "../../db";
+
+const db = database.connectSync();
+db.pragma("journal_mode = WAL");
+const latest = db.prepare("SELECT max(rowid) FROM visits").pluck();
+const insert = drizzle(db).insert(sqliteTable("visits", { at: text() })).values({ at: "now" }).prepare();
+const visit = db.transaction(() => {
+  insert.run();
+  return "visit " + latest.get();
+});
+
+export default async function Page() {
+  await connection();
+  return <p>{visit()}</p>;
+}`;
 
 /** Bundlers treat a linked package differently from an installed one, so all are copied. */
 async function installed(t: TestContext): Promise<Project> {
@@ -31,6 +50,8 @@ for (const bundler of ["--turbopack", "--webpack"]) {
     const page = readFileSync(join(example.folder, "app/page.jsx"), "utf8");
     mkdirSync(join(example.folder, "app/[name]"));
     example.write("app/[name]/page.jsx", page.replace("../db", "../../db"));
+    mkdirSync(join(example.folder, "app/sync"));
+    example.write("app/sync/page.jsx", SYNC_PAGE);
     example.write("app/layout.jsx", LAYOUT);
 
     await t.test("next build starts no replica, and makes no static page from the database", async () => {
@@ -46,10 +67,11 @@ for (const bundler of ["--turbopack", "--webpack"]) {
     await t.test("next start runs on three processes, through a kill and a stop", async () => {
       const launch = (id: number) => node([NEXT, "start", ...at(id)], { REPLICA: String(id) });
       const servers = IDS.map(launch);
-      for (const id of IDS) await visit(id, "/");
+      for (const id of IDS) for (const path of ["/", "/sync"]) await visit(id, path);
       for (const id of IDS) {
         await servers[id - 1]!.stop(id === 2 ? "SIGTERM" : "SIGKILL");
         await visit((id % 3) + 1, "/ada");
+        await visit((id % 3) + 1, "/sync");
         servers[id - 1] = launch(id);
         await visit(id, "/");
       }
@@ -59,10 +81,12 @@ for (const bundler of ["--turbopack", "--webpack"]) {
     await t.test("next dev keeps its replica through edits, also for a route with a parameter", async () => {
       // This is another database, so its numbers must begin above the cluster's.
       edit("db.ts", "lastInsertRowid}", "Number(lastInsertRowid) + 1000}");
+      edit("app/sync/page.jsx", "max(rowid)", "max(rowid) + 1000");
       const dev = node([NEXT, "dev", bundler, ...at(1)]);
-      for (const path of ["/", "/ada"]) await visit(1, path);
+      for (const path of ["/", "/ada", "/sync"]) await visit(1, path);
       edit("db.ts", "`visit ", "`edited ");
       for (const path of ["/", "/ada"]) await visit(1, path, "edited");
+      await visit(1, "/sync");
       assert.doesNotMatch(dev.output, /in use by/);
     });
   });
