@@ -37,11 +37,10 @@ new SqliteDialect({ database: db });
 betterAuth({ database: db });
 new SqliteSaver(db);
 
-// These would compile if a side had lost its types.
-// @ts-expect-error
-db.prepare<[number]>("").get("text");
-// @ts-expect-error
-new SqliteSaver(database);
+// All of that would also compile if a side had lost its types.
+type IsTyped<Type> = unknown extends Type ? false : true;
+true satisfies IsTyped<typeof db>;
+true satisfies IsTyped<SqliteSaver["db"]>;
 `;
 
 test("a synchronous connection compiles where libraries expect the Database of better-sqlite3", async (t) => {
