@@ -23,7 +23,7 @@ export class BoundedWaits {
   async within(timeoutMs: number, attempt: () => Promise<unknown>): Promise<void> {
     const { replica } = this.#context;
     const { clock } = replica;
-    if (this.#probe !== null) throw this.#noMajority();
+    this.failWithoutMajority();
     const deadline = clock.now() + timeoutMs;
     do {
       try {
@@ -42,10 +42,14 @@ export class BoundedWaits {
       await pause(replica, RETRY_MS);
     } while (clock.now() < deadline);
     await this.checkMajority();
-    if (this.#probe !== null) throw this.#noMajority();
+    this.failWithoutMajority();
     throw busy(
       `database is locked: nothing was written within the timeout of ${timeoutMs} ms${replica.explain()}`,
     );
+  }
+
+  failWithoutMajority(): void {
+    if (this.#probe !== null) throw this.#noMajority();
   }
 
   /** Call this after a failure that a lack of the majority would explain, before the program learns of it. */

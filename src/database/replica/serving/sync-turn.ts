@@ -161,6 +161,7 @@ export class SyncTurn {
         )
       : undefined;
     try {
+      waits.failWithoutMajority();
       if (sealed.changes === null) await waits.within(timeoutMs, () => attempt.confirmLatest());
       else
         await attempt.commit(
