@@ -26,7 +26,7 @@ export const SQL_SCENARIOS: Scenarios = {
     delaysCommits: true,
     maxAgeMs: 0,
     hasWitness: false,
-    act: ["batch", "stream"],
+    act: ["batch", "stream", "sync"],
   },
   "full-disk-beside-witness": { hasWitness: true, programHangs: false, lastingFault: "a disk stays full" },
   "hung-writer": {
@@ -40,6 +40,12 @@ export const SQL_SCENARIOS: Scenarios = {
   },
   "dying-threads": { killsThread: true, maxAgeMs: [100, 1000] },
   "quick-reads": { act: ["queries", "script"], fault: ["cut", "loseCommit", "damage"], hasWitness: false },
+  "sync-connections": {
+    act: ["sync", "script", "exclusive"],
+    hasWitness: false,
+    programHangs: false,
+    lastingFault: "a migrator's machine stays silent",
+  },
   "slow-rebuilds": { act: ["lasting", "batch"], streamAct: ["rebuild", "single"], pausesInRebuild: true },
   "watch-left-behind": { leavesOneBehind: true, hasWitness: false, watchesBulk: true, act: "script" },
 };

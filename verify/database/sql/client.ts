@@ -11,6 +11,7 @@ import { DONE, failed, resultOf } from "./native.js";
 import { GONE, type Server, type Stage } from "./stage.js";
 import { type Drawn, plain } from "./statements.js";
 import { asFailure, StreamUser, saysUndone } from "./stream-user.js";
+import { SyncStream } from "./sync-stream.js";
 
 /** What may come before the first word of a statement in a generated script. */
 const LEADING_COMMENTS = /^(?:\s|--.*|\/\*.*?\*\/)*/;
@@ -34,6 +35,7 @@ export class Client {
     const client = this.#maybeImpatient(server, server.client);
     const acts = {
       lasting: () => new StreamUser(this.#stage, this.#number, new LastingStream(this.#stage, server)).use(),
+      sync: () => this.#useSync(server),
       stream: () => new StreamUser(this.#stage, this.#number, client.stream()).use(),
       batch: () =>
         this.batch(
@@ -54,8 +56,9 @@ export class Client {
     };
     await acts[
       dice.chooseWeighted("act", {
-        stream: 8,
-        lasting: 5,
+        stream: 6,
+        lasting: 4,
+        sync: 3,
         batch: statements.areSmall ? 20 : 4,
         script: 4,
         queries: 4,
@@ -143,6 +146,14 @@ export class Client {
     }
   }
 
+  async #useSync(server: Server): Promise<void> {
+    const stage = this.#stage;
+    const stream = new SyncStream(stage, server, this.#number);
+    if (stage.dice.chance(0.5))
+      await stream.defineFunction().catch((error) => stage.excuse(asFailure(error), "a function"));
+    await new StreamUser(stage, this.#number, stream).use();
+  }
+
   async #migrate(client: TestClient): Promise<void> {
     const { sql, rebuilds, undo } = this.#stage.statements.schema.change();
     if (!(await this.batch(client, statementsIn(sql), !rebuilds))) undo();
@@ -152,7 +163,9 @@ export class Client {
     let work = Promise.resolve();
     try {
       await server.exclusively((shared) => {
-        work = new StreamUser(this.#stage, this.#number, this.#maybeImpatient(server, shared).stream()).use();
+        work = this.#stage.dice.chance(0.3)
+          ? this.#useSync(server)
+          : new StreamUser(this.#stage, this.#number, this.#maybeImpatient(server, shared).stream()).use();
         // The product may answer an error of the work by running it again.
         return work.catch((error: Error) => this.#stage.world.fail(error));
       });

@@ -21,10 +21,17 @@ interface Seen {
 }
 
 /** A thread has run a part of a transaction. */
-interface Sighting {
+export interface Sighting {
   readonly base: StateId;
   readonly draft: StateId | null;
-  readonly result: TaskResult;
+  readonly result: Pick<TaskResult, "hasCommitted" | "results"> & {
+    readonly failure: { readonly code: string } | null;
+  };
+  /**
+   * Only a synchronous connection has this. Its results are final at once (Y4), except in `transaction()`, where they
+   * count only if that ends without a fault.
+   */
+  readonly standing?: "final" | "provisional";
   /** Counts all sightings. */
   readonly order: number;
 }
@@ -76,11 +83,11 @@ export class History {
     );
   }
 
-  begin(client: number, stream: object): Transaction {
+  begin(client: number, stream: object, freshAsOf = Number.POSITIVE_INFINITY): Transaction {
     const transaction: Transaction = {
       stream,
       from: this.commitsUntil().length,
-      readsFrom: this.commitsUntil(this.#oldestAllowed()).length,
+      readsFrom: this.commitsUntil(Math.min(freshAsOf, this.#oldestAllowed())).length,
       seen: [],
       sightings: [],
       lost: null,
@@ -92,8 +99,12 @@ export class History {
 
   noteRun({ queries }: Task, result: TaskResult, base: StateId, draft: StateId | null): void {
     const client = Number(/client (\d+)/.exec(queries.map(({ sql }) => sql).join())?.[1]);
+    this.noteSighting(client, { base, draft, result });
+  }
+
+  noteSighting(client: number, sighting: Omit<Sighting, "order">): void {
     this.#sightings += 1;
-    this.#latest.get(client)?.sightings.push({ base, draft, result, order: this.#sightings });
+    this.#latest.get(client)?.sightings.push({ ...sighting, order: this.#sightings });
   }
 
   /** Call this once, when all clients have ended. It takes the file at `path` from the first state to the final one. */
@@ -173,8 +184,12 @@ function place(transaction: Transaction, states: readonly StateId[]): Placed | n
     lost !== null || !sighting.result.hasCommitted || commits.length === 1,
     "keepsCommits: it is not in the log",
   );
+  if (commits.length === 0 && sightings.every(({ standing }) => standing === "provisional")) return null;
   if (!states.includes(sighting.base)) {
-    check(!knowsItsEnd(transaction), "waitsForBase: it has run on top of a commit that is not in the log");
+    check(
+      sighting.standing === undefined && !knowsItsEnd(transaction),
+      "waitsForBase: it has run on top of a commit that is not in the log",
+    );
     return null;
   }
   check(

@@ -3,13 +3,20 @@
 import assert from "node:assert/strict";
 import type { RemoteConnection } from "../../../src/database/program/remote-connection.js";
 import { plainQuery } from "../../../src/database/tasks/runner.js";
+import type { Query as BoundQuery } from "../../../src/sql/hrana/backend.js";
 import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-for-tests.js";
 import { SqlError } from "../../../src/sql/queries/sql-error.js";
 import { INTERRUPTED, type Server, type Stage } from "./stage.js";
 import type { Request, UsedStream } from "./stream-user.js";
 
+export function boundQuery({ sql, args }: Exclude<Query, string>): BoundQuery {
+  const bound = Array.isArray(args) ? { positional: args } : { named: new Map(Object.entries(args)) };
+  return { ...plainQuery(sql), ...bound, wantsRows: true, hasOptionalArguments: true };
+}
+
 export class LastingStream implements UsedStream {
   readonly isLasting = true;
+  readonly guardsRebuilds = true;
   readonly #stage: Stage;
   readonly #server: Server;
   #opened: RemoteConnection | undefined;
@@ -43,13 +50,7 @@ export class LastingStream implements UsedStream {
   async #execute({ sql, args }: Exclude<Query, string>): Promise<Rows> {
     const { dice, isCalm, reach } = this.#stage;
     const connection = this.#connection;
-    const bound = Array.isArray(args) ? { positional: args } : { named: new Map(Object.entries(args)) };
-    const running = connection.execute({
-      ...plainQuery(sql),
-      ...bound,
-      wantsRows: true,
-      hasOptionalArguments: true,
-    });
+    const running = connection.execute(boundQuery({ sql, args }));
     const interrupts = !isCalm && dice.chance(0.03);
     if (interrupts) connection.interrupt();
     const outcome = await running;

@@ -1,5 +1,5 @@
 // The program's thread of one life of a replica: its clock, and its channel to the replica's thread. It pauses and ends
-// with its process, but it can also stall by itself, and outlive the replica's thread.
+// with its process, but it can also stall or block by itself, and outlive the replica's thread.
 import type { ChannelEnd, Delivery } from "../../../src/library/threads/thread-port.js";
 import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
 import type { Task } from "../../../src/testing/virtual/event-queue.js";
@@ -18,6 +18,9 @@ class Lane implements ChannelEnd {
   readonly #dice: Dice;
   readonly #queue: (() => void)[] = [];
   #receive = (_delivery: Delivery): void => {};
+  /** A sleeping receiver gets the answer with this number ahead of all else. */
+  awaited: { readonly number: number; wake(): void } | null = null;
+  lastQuestion = { name: "", number: 0 };
   /** It sees each delivery set out, and may return what to check once that has arrived. */
   onPost = (_delivery: Delivery): (() => void) | null => null;
 
@@ -35,16 +38,40 @@ class Lane implements ChannelEnd {
     if (!this.#sender.isAlive) return;
     const copy = transfer.length === 0 ? structuredClone(delivery) : structuredClone(delivery, { transfer });
     const onArrival = this.onPost(copy);
+    for (const item of copy.synodItems)
+      if ("name" in item && item.number !== undefined)
+        this.lastQuestion = { name: item.name, number: item.number };
+    const rest = this.#withoutAwaited(copy);
     this.enqueue(() => {
-      this.#receive(copy);
+      this.#receive(rest);
       onArrival?.();
     });
   };
 
+  /** A real sleeper takes the rest too, but no promise goes on before its callback ends. Here they would. */
+  #withoutAwaited(delivery: Delivery): Delivery {
+    const { awaited } = this;
+    if (awaited === null) return delivery;
+    const { synodItems } = delivery;
+    const answer = synodItems.find(
+      (item) => "kind" in item && item.kind !== "call" && item.number === awaited.number,
+    );
+    if (answer === undefined) return delivery;
+    this.awaited = null;
+    this.#sender.after(this.#drawDelayMs(), () => {
+      this.#receive({ synodItems: [answer] });
+      awaited.wake();
+    });
+    return { synodItems: synodItems.filter((item) => item !== answer) };
+  }
+
+  #drawDelayMs(): number {
+    return this.#dice.next() * (this.#dice.chance(0.03) ? MAX_DELAY_MS : 0.1);
+  }
+
   enqueue(arrive: () => void): void {
-    const delayMs = this.#dice.next() * (this.#dice.chance(0.03) ? MAX_DELAY_MS : 0.1);
     this.#queue.push(arrive);
-    this.#receiver.after(delayMs, () => this.#queue.shift()!());
+    this.#receiver.after(this.#drawDelayMs(), () => this.#queue.shift()!());
   }
 }
 
@@ -54,6 +81,7 @@ export class ProgramThread extends ProcessLife {
   /** For each call in flight, the function that rejects it. */
   readonly #calls = new Set<(error: Error) => void>();
   #stalls = 0;
+  #wake = (): void => {};
   #outlivesReplica = false;
   #onDeath = (_error: Error): void => {};
   readonly replicaDied = new Promise<Error>((resolve) => {
@@ -71,6 +99,7 @@ export class ProgramThread extends ProcessLife {
     // Otherwise its microtasks could be left over when a stall begins.
     this.awaited = 1;
     void life.ended.then(() => this.#outlivesReplica || this.die());
+    void life.ended.then(() => this.#wake());
   }
 
   /** The program's end, and the replica's. */
@@ -118,6 +147,33 @@ export class ProgramThread extends ProcessLife {
     await meanwhile();
     this.#stalls -= 1;
     if (this.#stalls === 0) this.resume();
+  }
+
+  /** Resolves when the caller has this thread to itself, with the function that lets it go on. */
+  async block(): Promise<() => void> {
+    do {
+      await this.call(async () => {});
+      // The tasks that have waited with this one run first, and so do their microtasks.
+      await this.#world.sleep(0);
+    } while (this.isPaused);
+    return new Promise((resolve) => void this.stall(() => new Promise((unblock) => resolve(unblock))));
+  }
+
+  /** For the question that has just been sent, while the thread is blocked. */
+  async sleepUntilAnswer(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#wake = () => {
+        this.#world.time.queue.isStirred = true;
+        resolve();
+      };
+      this.inbound.awaited = { number: this.outbound.lastQuestion.number, wake: this.#wake };
+    });
+    this.checkReplicaLives();
+  }
+
+  /** Synchronous connections read the simulated replica's pages directly, so they end with it. */
+  checkReplicaLives(): void {
+    if (!this.#life.process.isAlive) throw crashed();
   }
 
   /** The program gets what was sent before, then learns of the death, and runs until `die`. */

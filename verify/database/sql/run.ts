@@ -164,7 +164,7 @@ async function harass({ dice, world, servers }: Stage): Promise<void> {
   }
 }
 
-function judge({ world, history, finalReads, importedFile, reach }: Stage): void {
+function judge({ world, servers, history, finalReads, importedFile, reach }: Stage): void {
   finalReads.check(world.log);
   checkLog(world, reach);
   if (
@@ -179,6 +179,10 @@ function judge({ world, history, finalReads, importedFile, reach }: Stage): void
   history.check(join(folder, "native"), world.firstId);
   const expected = intactContent(join(folder, "native"));
   for (const life of world.serving) {
+    assert.ok(
+      servers.get(life.id)!.context.turnHolder === null,
+      `leavesNothing: replica ${life.id} still has a turn`,
+    );
     const path = join(folder, `replica-${life.id}`);
     writeFileSync(path, fileAtRest(world, life));
     assert.deepEqual(

@@ -1,5 +1,6 @@
 // One replica stays sick while its program goes on writing, and the clients of the other two must hardly notice.
 
+import assert from "node:assert/strict";
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
 import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
@@ -8,6 +9,8 @@ import { checkMajorityServes } from "../../search/majority-serves.js";
 import { type Client, statementsIn } from "./client.js";
 import { LASTING_FAULTS } from "./situations.js";
 import type { Stage } from "./stage.js";
+import { plain } from "./statements.js";
+import { SyncStream } from "./sync-stream.js";
 
 const DURATION_MS = 9000;
 /** A follower costs the others at most two seconds, once. */
@@ -16,6 +19,9 @@ const MAX_STALLED_MS = 2000;
 const MAX_STALLED_BY_LEADER_MS = 6000;
 /** A replica on a thin link may write, and even lead, while that link keeps up. Calls are then slow, but steady. */
 const THIN_LINK = { stallMs: 2500 };
+const AT_ONCE_MS = 50;
+/** The history ignores what runs under this number. */
+const NO_CLIENT = -1;
 const DAY_MS = 86_400_000;
 
 interface Patient {
@@ -43,6 +49,7 @@ const FAULTS: Record<(typeof LASTING_FAULTS)[number], (patient: Patient) => Prom
   },
   async "a migrator's machine stays silent"({ stage, id, keepWriting }) {
     await duringMigration(stage, id, async () => stage.world.isolate(id));
+    await checkFailsFast(stage, id);
     await keepWriting();
     stage.world.heal();
   },
@@ -66,6 +73,28 @@ const FAULTS: Record<(typeof LASTING_FAULTS)[number], (patient: Patient) => Prom
     process.wallAhead = 0;
   },
 };
+
+/** Y3, on a replica that is cut off. */
+async function checkFailsFast(stage: Stage, id: number): Promise<void> {
+  const { world, servers } = stage;
+  // The migration may have failed before it got that far.
+  world.isolate(id);
+  const stream = new SyncStream(stage, servers.get(id)!, NO_CLIENT);
+  const begin = (): Promise<void> =>
+    assert.rejects(
+      stream.execute(plain("SAVEPOINT a")),
+      { code: "SQLITE_BUSY" },
+      "failsFast: a transaction needs a majority",
+    );
+  await begin();
+  const since = world.time.now();
+  await begin();
+  assert.ok(
+    world.time.now() < since + AT_ONCE_MS,
+    "failsFast: a second synchronous call waits for a majority",
+  );
+  await stream.pipeline({ type: "close" });
+}
 
 async function duringMigration(stage: Stage, id: number, work: () => Promise<void>): Promise<void> {
   try {

@@ -10,6 +10,7 @@ import type { Context } from "../../../src/database/replica/sessions/context.js"
 import { Sessions } from "../../../src/database/replica/sessions/sessions.js";
 import type { ThreadPlatform } from "../../../src/database/replica/workers/port.js";
 import { SimulatedThreads } from "../../../src/database/replica/workers/threads-for-tests.js";
+import { SimulatedSync } from "../../../src/database/sync-for-tests.js";
 import type { InPlace } from "../../../src/database/tasks/in-place.js";
 import type { Ran, Run } from "../../../src/database/tasks/messages.js";
 import { type Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
@@ -35,6 +36,8 @@ import { WATCHED_VIEW, Watchers } from "./watchers.js";
 export const GONE = "GONE";
 /** That of a statement which its client has interrupted. */
 export const INTERRUPTED = "INTERRUPTED";
+/** That of a synchronous write which would have waited for its own thread (Y2). It needs no fault. */
+export const OWN_THREAD = "OWN_THREAD";
 export const TIMEOUTS = { busyTimeoutMs: 5000, idleTransactionMs: 1000, statementTimeoutMs: 30 };
 const LIMITS = { maxAnswerBytes: 1 << 20, maxStreams: 100 };
 /** Any fault can lead to these. */
@@ -54,6 +57,7 @@ export interface Server {
   readonly id: number;
   readonly program: ProgramSide;
   readonly thread: ProgramThread;
+  readonly sync: SimulatedSync;
   readonly border: BorderWatch;
   /** The calls of `whileAlive` that have begun, and not settled. */
   readonly unanswered: ReadonlySet<unknown>;
@@ -122,7 +126,10 @@ export class Stage {
       OF_FAULTS.includes(code) ||
       (code === "SQLITE_FULL" && this.faults.hasFilledDisk) ||
       (code === "SQLITE_INTERRUPT" && sql.includes(ENDLESS));
-    assert.ok(isExplained && !this.isCalm, `failsForReason: ${sql} gives ${code}: ${message}`);
+    assert.ok(
+      (isExplained && !this.isCalm) || code === OWN_THREAD,
+      `failsForReason: ${sql} gives ${code}: ${message}`,
+    );
     const situation = SQL_SITUATIONS.find((each) => each === `a client gets ${code}`);
     if (situation !== undefined) this.reach(situation);
   }
@@ -179,6 +186,7 @@ export class Stage {
       id: life.id,
       program,
       thread,
+      sync: new SimulatedSync(program, threads, TIMEOUTS),
       border: new BorderWatch(life, thread, program.replica),
       unanswered,
       client,

@@ -17,6 +17,9 @@ export type Request =
 
 export interface UsedStream {
   readonly isLasting?: boolean;
+  readonly guardsRebuilds?: boolean;
+  /** Its next read need only see what was committed by this time. */
+  readonly freshAsOf?: number | undefined;
   execute(query: Exclude<Query, string>): Promise<Rows>;
   pipeline(request: Request): Promise<object[]>;
 }
@@ -52,7 +55,7 @@ export class StreamUser {
 
   async use(): Promise<void> {
     const { dice, statements } = this.#stage;
-    const { isLasting } = this.#stream;
+    const { isLasting, guardsRebuilds } = this.#stream;
     const acts = {
       single: () => this.#single(this.#draw()),
       upkeep: () => this.#single(statements.upkeep()),
@@ -73,7 +76,7 @@ export class StreamUser {
           inert: 1,
           writing: 4,
           reading: 2,
-          rebuild: isLasting ? 1 : 0,
+          rebuild: guardsRebuilds ? 1 : 0,
         })
       ]();
       // It goes on without the temporary table that it may have lost, so native SQLite must too.
@@ -91,7 +94,7 @@ export class StreamUser {
 
   /** Null if it has failed. */
   async #single(statement: Drawn): Promise<Transaction | null> {
-    const transaction = this.#stage.history.begin(this.#client, this);
+    const transaction = this.#stage.history.begin(this.#client, this, this.#stream.freshAsOf);
     return (await this.#execute(transaction, statement)) ? transaction : null;
   }
 
@@ -137,7 +140,7 @@ export class StreamUser {
 
   async #transact(begin: string, draw: () => Drawn): Promise<void> {
     const { dice, world, history, isCalm } = this.#stage;
-    const transaction = history.begin(this.#client, this);
+    const transaction = history.begin(this.#client, this, this.#stream.freshAsOf);
     const goesOn = async (statement: Drawn): Promise<boolean> =>
       (await this.#execute(transaction, statement)) || (transaction.lost === null && (await this.#isOpen()));
     const pauses = begin.endsWith("READONLY") ? [0, 30, 300] : [0, 0, 2, 30];

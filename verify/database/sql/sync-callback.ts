@@ -1,0 +1,72 @@
+// One callback of a program that makes synchronous calls. Nothing else runs in its thread until it ends. It checks how
+// long the calls wait (`blocksBriefly`, Y3), and for what (`avoidsDeadlock`, Y2).
+import assert from "node:assert/strict";
+import { every } from "../../../src/base/wait.js";
+import type { Steps, Wait } from "../../../src/database/program/sync/waits.js";
+import { drive } from "../../../src/database/sync-for-tests.js";
+import { REQUEST_TIMEOUT_MS } from "../faults.js";
+import type { Server, Stage } from "./stage.js";
+
+/** Y1: a catch-up serves for this long. */
+const CAUGHT_UP_MS = 10;
+/** After its timeout, a call still finds out whether there is a majority. */
+const GRACE_MS = 350;
+/** A commit may wait for its base, be proposed, and be proposed again. */
+const COMMIT_MS = 3 * REQUEST_TIMEOUT_MS;
+const CHECK_MS = 50;
+/** This is longer than the pause of a rebuild, which ends by itself, and shorter than `idleTransactionMs`. */
+const DEADLOCK_MS = 700;
+
+export class SyncCallback {
+  readonly #stage: Stage;
+  readonly #server: Server;
+  readonly #unblock: () => void;
+  readonly #catchUps: { readonly from: number; readonly to: number }[] = [];
+  readonly startedAt: number;
+
+  static async begin(stage: Stage, server: Server): Promise<SyncCallback> {
+    return new SyncCallback(stage, server, await server.thread.block());
+  }
+
+  private constructor(stage: Stage, server: Server, unblock: () => void) {
+    this.#stage = stage;
+    this.#server = server;
+    this.#unblock = unblock;
+    this.startedAt = stage.world.time.now();
+  }
+
+  /** A read that begins now must see all that was committed by this time. */
+  get freshAsOf(): number {
+    const now = this.#stage.world.time.now();
+    return this.#catchUps.find(({ to }) => now <= to + CAUGHT_UP_MS)?.from ?? now;
+  }
+
+  run<T>(steps: Steps<T>, timeoutMs: number): Promise<T> {
+    return drive(steps, (wait) => this.#sleepThrough(wait, timeoutMs));
+  }
+
+  end(): void {
+    this.#server.sync.endCallback();
+    this.#unblock();
+  }
+
+  async #sleepThrough(wait: Wait, timeoutMs: number): Promise<void> {
+    const { world, reach } = this.#stage;
+    const { thread, program, context } = this.#server;
+    const from = world.time.now();
+    program.replica.port.flush();
+    const { name } = thread.outbound.lastQuestion;
+    const maxMs = timeoutMs + GRACE_MS + (wait.mayCommit ? COMMIT_MS : 0);
+    let deadlockedMs = 0;
+    const stop = every(context.replica.clock, CHECK_MS, () => {
+      const isHolderSilent = Number.isFinite(context.silentSince) || context.turnHolder?.waitsForProgram;
+      deadlockedMs = name === "takeTurn" && isHolderSilent ? deadlockedMs + CHECK_MS : 0;
+      assert.ok(deadlockedMs < DEADLOCK_MS, "avoidsDeadlock: a synchronous write waits for its own thread");
+      assert.ok(world.time.now() <= from + maxMs, `blocksBriefly: ${name} takes over ${maxMs} ms`);
+      program.replica.shared.giveSignOfLife();
+    });
+    await thread.sleepUntilAnswer().finally(stop);
+    if (name === "pin") this.#catchUps.push({ from, to: world.time.now() });
+    if (name === "commitPiece") reach("a synchronous commit travels in pieces");
+  }
+}

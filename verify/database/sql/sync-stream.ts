@@ -1,0 +1,211 @@
+// A synchronous connection in the shape of a stream. It draws which calls share a callback, which transactions are
+// those of `transaction()`, and which queries take a cursor.
+import assert from "node:assert/strict";
+import type { Cursor } from "../../../src/database/program/sync/cursor.js";
+import { SyncSession } from "../../../src/database/program/sync/sync-session.js";
+import type { Steps } from "../../../src/database/program/sync/waits.js";
+import { executionOf, rowsOf, SAME } from "../../../src/database/sync-for-tests.js";
+import { plainQuery } from "../../../src/database/tasks/runner.js";
+import type { Query as BoundQuery } from "../../../src/sql/hrana/backend.js";
+import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-for-tests.js";
+import { SqlError } from "../../../src/sql/queries/sql-error.js";
+import type { StoredValue } from "../../../src/sql/queries/stored-value.js";
+import { isSqlError } from "./history.js";
+import { boundQuery } from "./lasting-stream.js";
+import { OWN_THREAD, type Server, type Stage, TIMEOUTS } from "./stage.js";
+import type { Request, UsedStream } from "./stream-user.js";
+import { SyncCallback } from "./sync-callback.js";
+import { SyncRuns } from "./sync-runs.js";
+
+/** After this time a callback makes no further call, so that the program's other transactions do not expire. */
+const CALLBACK_MS = 50;
+const NEEDING_FUNCTION = [
+  "CREATE TABLE needy (a CHECK (same(a)))",
+  "CREATE TABLE needy (a DEFAULT (same(1)))",
+  "CREATE VIEW needy AS SELECT same(1)",
+];
+
+/** The results stay the same, so native SQLite needs no such function. */
+function withFunction(sql: string): string {
+  return sql.includes("CREATE")
+    ? sql
+    : sql.replace(/'%\.\*c'|count\(\*\)(?= FROM bulk)|length\(body\)/, "same($&)");
+}
+
+export class SyncStream implements UsedStream {
+  readonly isLasting = true;
+  readonly #stage: Stage;
+  readonly #server: Server;
+  readonly #timeoutMs: number;
+  readonly #session: SyncSession;
+  readonly #runs: SyncRuns;
+  #callback: SyncCallback | null = null;
+  #hasFunction = false;
+  /** Otherwise the transaction is one of `transaction()`, which stays within its callback. */
+  #isConfirmed = true;
+
+  constructor(stage: Stage, server: Server, client: number) {
+    this.#stage = stage;
+    this.#server = server;
+    this.#timeoutMs = stage.isCalm ? TIMEOUTS.busyTimeoutMs : stage.dice.pick([250, 1000, 3000]);
+    this.#session = new SyncSession(server.sync.context, { isReadOnly: false, timeoutMs: this.#timeoutMs });
+    this.#runs = new SyncRuns(stage, client, this.#session.runner);
+  }
+
+  get freshAsOf(): number | undefined {
+    return this.#callback?.freshAsOf;
+  }
+
+  execute(query: Exclude<Query, string>): Promise<Rows> {
+    const { dice } = this.#stage;
+    const session = this.#session;
+    return this.#call(async () => {
+      if (!session.isInTransaction)
+        this.#isConfirmed = !/BEGIN(?: IMMEDIATE)?$/.test(query.sql) || dice.chance(0.5);
+      else if (this.#isConfirmed) await this.#maybeForget();
+      const bound = boundQuery({ ...query, sql: this.#hasFunction ? withFunction(query.sql) : query.sql });
+      const rows = await this.#judged(bound);
+      return { rows, columns: [], changes: session.runner.changes, rowid: session.runner.rowid };
+    });
+  }
+
+  /** Call this first, for a connection that has a function of the program. */
+  defineFunction(): Promise<void> {
+    return this.#call(async () => {
+      await this.#run(this.#session.define(SAME));
+      this.#hasFunction = true;
+      if (this.#stage.dice.chance(0.3)) await this.#offerFunctionToSchema();
+    });
+  }
+
+  async pipeline(request: Request): Promise<object[]> {
+    const session = this.#session;
+    await this.#call(async () => {
+      if (request.type === "describe") await this.#run(session.inspect(request.sql, () => null));
+      if (request.type === "execute") {
+        const query = plainQuery(request.stmt.sql);
+        await (session.isInTransaction ? this.#judged(query) : this.#run(rowsOf(session, query)));
+      }
+      if (request.type === "close") {
+        session.close();
+        this.#endCallback();
+      }
+    });
+    return [{ is_autocommit: !session.isInTransaction }];
+  }
+
+  async #call<T>(work: () => Promise<T>): Promise<T> {
+    const { dice, world, reach } = this.#stage;
+    try {
+      await this.#enterCallback();
+      return await work();
+    } catch (error) {
+      if (error instanceof Failure) this.#endCallback();
+      if (!(error instanceof SqlError)) throw error;
+      const { code, message } = error;
+      if (message.includes("cannot catch up with a majority")) reach("a synchronous call finds no majority");
+      const isOwn = code === "SQLITE_BUSY" && message.includes("another transaction of this process");
+      throw new Failure({ code: isOwn ? OWN_THREAD : code, message });
+    } finally {
+      this.#runs.discard();
+      const isLong = world.time.now() > (this.#callback?.startedAt ?? 0) + CALLBACK_MS;
+      if (!this.#isProvisional && (isLong || dice.chance(0.4))) this.#endCallback();
+    }
+  }
+
+  get #isProvisional(): boolean {
+    return !this.#isConfirmed && this.#session.isInTransaction;
+  }
+
+  async #judged(query: BoundQuery): Promise<StoredValue[][]> {
+    const { dice, finalReads } = this.#stage;
+    const session = this.#session;
+    const endRead = session.isInTransaction ? null : finalReads.begin(this.#server.id);
+    const iterates = session.canOpenCursor && query.sql.includes("*/ SELECT") && dice.chance(0.3);
+    let hasMetFault = false;
+    try {
+      return await (iterates ? this.#iterate(query) : this.#run(rowsOf(session, query, this.#isConfirmed)));
+    } catch (error) {
+      hasMetFault = !(error instanceof SqlError && isSqlError(error.code));
+      throw error;
+    } finally {
+      const last = this.#runs.report(hasMetFault || this.#isProvisional ? "provisional" : "final");
+      if (last?.draft === null && !hasMetFault) endRead?.(last.base);
+    }
+  }
+
+  async #iterate(query: BoundQuery): Promise<StoredValue[][]> {
+    const { dice, isCalm, reach } = this.#stage;
+    const cursor = await this.#run(this.#openCursor(query));
+    const rows: StoredValue[][] = [];
+    for (;;) {
+      const next = cursor.next((prepared) => prepared.row(Number.POSITIVE_INFINITY));
+      if (next.done) return rows;
+      rows.push(next.value);
+      if (rows.length > 1 || dice.chance(0.5)) continue;
+      await this.#pause(isCalm ? 30 : dice.pick([30, 300, 1500]));
+      reach("a cursor stays open across callbacks");
+    }
+  }
+
+  /** A cursor keeps its pin to itself, so this sees which one it is given. */
+  *#openCursor(query: BoundQuery): Steps<Cursor> {
+    const { pins } = this.#server.sync.context;
+    const { reuse, acquire } = pins;
+    const runs = this.#runs;
+    pins.reuse = () => {
+      const pin = reuse.call(pins);
+      if (pin !== null) runs.note(pin.view);
+      return pin;
+    };
+    pins.acquire = function* (timeoutMs) {
+      const pin = yield* acquire.call(pins, timeoutMs);
+      runs.note(pin.view);
+      return pin;
+    };
+    try {
+      return yield* this.#session.openCursor(query.sql, (prepared) => executionOf(query).bind(prepared));
+    } finally {
+      Object.assign(pins, { reuse, acquire });
+    }
+  }
+
+  /** Y5. */
+  async #offerFunctionToSchema(): Promise<void> {
+    const sql = this.#stage.dice.pick(NEEDING_FUNCTION);
+    try {
+      await this.#run(rowsOf(this.#session, plainQuery(sql)));
+    } catch (error) {
+      if (error instanceof SqlError && /cannot use your function|unsafe use/.test(error.message)) return;
+      throw error;
+    }
+    assert.fail(`keepsSchemaPortable: ${sql} is accepted`);
+  }
+
+  async #maybeForget(): Promise<void> {
+    const { dice, isCalm, reach } = this.#stage;
+    if (isCalm || !dice.chance(0.03)) return;
+    await this.#pause(1.3 * TIMEOUTS.idleTransactionMs);
+    reach("a synchronous transaction is forgotten");
+  }
+
+  #run<T>(steps: Steps<T>): Promise<T> {
+    return this.#callback!.run(steps, this.#timeoutMs);
+  }
+
+  async #pause(ms: number): Promise<void> {
+    this.#endCallback();
+    await this.#stage.world.sleep(ms);
+    await this.#enterCallback();
+  }
+
+  async #enterCallback(): Promise<void> {
+    this.#callback ??= await SyncCallback.begin(this.#stage, this.#server);
+    this.#server.thread.checkReplicaLives();
+  }
+
+  #endCallback(): void {
+    this.#callback?.end();
+    this.#callback = null;
+  }
+}
