@@ -27,6 +27,7 @@ import { SHARD_MUTANTS } from "./shard-mutants.js";
 import { SNAPSHOT_MUTANTS } from "./snapshot-mutants.js";
 import { STEP_MUTANTS } from "./step-mutants.js";
 import { STORE_MUTANTS } from "./store-mutants.js";
+import { SYNC_MUTANTS } from "./sync-mutants.js";
 import { VECTOR_MUTANTS } from "./vector-mutants.js";
 import { VOIDING_MUTANTS } from "./voiding-mutants.js";
 import { WAL_MUTANTS } from "./wal-mutants.js";
@@ -63,6 +64,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...VECTOR_MUTANTS,
   ...PAGE_MUTANTS,
   ...BORDER_MUTANTS,
+  ...SYNC_MUTANTS,
   ...ARCHIVE_MUTANTS,
   ...ISOLATION_MUTANTS,
 ];
