@@ -7,7 +7,7 @@ export const VECTOR_MUTANTS: readonly Mutant[] = [
     what: "the schema may use functions that an older replica lacks",
     file: "src/database/replica/sessions/vector-gate.ts",
     find: 'if (allKnow(this.#context.replica.roster, "vectors")) return tasks;',
-    replace: "if (this.#isVersionKnown) return tasks;",
+    replace: "if (isVersionKnown(this.#context)) return tasks;",
     caughtBy: { tests: "src/database/vectors.test.ts" },
   },
 ];

@@ -7,6 +7,7 @@ import { before, mock, type TestContext, test } from "node:test";
 import { noSpace } from "../../../src/base/no-space.js";
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { type DatabaseOptions, openDatabase } from "../../../src/database/index.js";
+import { openServedDatabase } from "../../../src/database/open-database.js";
 import { query } from "../../../src/database/program/sqlite3/pool.js";
 import { PageStore } from "../../../src/database/replica/pages/store.js";
 import { freePort } from "../../support/free-port.js";
@@ -32,8 +33,8 @@ const CONTENT = `SELECT (SELECT count(*) FROM orders WHERE item = printf('%-3000
 const backup = join(scratchFolder(), "backup");
 const intact = scratchFolder();
 
-function open(options: DatabaseOptions, t?: TestContext) {
-  const database = openDatabase(options).on("fault", () => {});
+function open(options: DatabaseOptions, t?: TestContext, opener = openDatabase) {
+  const database = opener(options).on("fault", () => {});
   t?.after(() => database.close());
   const connection = new database.sqlite3.Database("synod");
   const run = async (sql: string) => {
@@ -50,7 +51,8 @@ before(async () => {
   await writeFile(backup, (await first.database.snapshot()).pieces);
   await first.database.close();
   const dataDir = scratchFolder();
-  const { database, run } = open({ dataDir, restore: backup });
+  // The mock reaches only a replica in this thread.
+  const { database, run } = open({ dataDir, restore: backup }, undefined, openServedDatabase);
   await database.ready();
   const { commit } = PageStore.prototype;
   let resume = (): void => {};
