@@ -170,7 +170,8 @@ test("Y5: the schema never needs a function of the program", (t) => {
   ])
     assert.throws(() => db.exec(sql), /only built-in functions|unsafe use of/, sql);
   db.exec(`CREATE VIRTUAL TABLE words USING fts5(a);
-    CREATE VIEW v AS SELECT bm25(words), a ->> 1, CURRENT_TIME, uuid(), iif(a LIKE 1, 2, 3), sum(a) OVER (ROWS (1) PRECEDING)
+    CREATE VIEW v AS SELECT bm25(words), a ->> 1, CURRENT_TIME, uuid(), iif(a LIKE 1, 2, 3),
+      sum(a) OVER (ROWS (1) PRECEDING)
     FROM words, json_each(a) WHERE words MATCH 'a' AND a REGEXP vector32(a)`);
   db.exec("CREATE TABLE copied AS SELECT mine(1) AS a; CREATE INDEX i ON t (lower(a))");
   assert.throws(() => db.function("lower", String), /schema uses lower/);

@@ -6,8 +6,8 @@ export const VECTOR_MUTANTS: readonly Mutant[] = [
     name: "vectors before the upgrade",
     what: "the schema may use functions that an older replica lacks",
     file: "src/database/replica/sessions/vector-gate.ts",
-    find: 'if (allKnow(this.#context.replica.roster, "vectors")) return tasks;',
-    replace: "if (isVersionKnown(this.#context)) return tasks;",
+    find: 'allKnow(this.#context.replica.roster, "vectors")',
+    replace: "isVersionKnown(this.#context)",
     caughtBy: { tests: "src/database/vectors.test.ts" },
   },
 ];
