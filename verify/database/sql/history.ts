@@ -55,6 +55,8 @@ interface Placed {
   readonly sighting: Sighting;
   /** Whether it is a part of an entry that was applied. */
   readonly isInEntry: boolean;
+  /** The last pragma for foreign keys that its stream has taken as a mere value, so that no thread has run it. */
+  readonly setting?: string | undefined;
 }
 
 /** The same for all statements of a client, so that the engine can cache them. */
@@ -111,7 +113,7 @@ export class History {
   check(path: string, firstId: StateId): void {
     const commits = this.commitsUntil();
     const states = [firstId, ...commits.map(({ id }) => id)];
-    const placed = this.#transactions.flatMap((each) => place(each, states) ?? []);
+    const placed = placeAll(this.#transactions, states);
     placed.sort((a, b) => a.sighting.order - b.sighting.order);
     const observer = this.#connectionOf(this, path);
     let before = observer.dump();
@@ -142,9 +144,10 @@ export class History {
     return connection;
   }
 
-  #replay({ transaction, sighting, isInEntry }: Placed, path: string): void {
+  #replay({ transaction, sighting, isInEntry, setting }: Placed, path: string): void {
     const { stream, seen, lost } = transaction;
     const connection = this.#connectionOf(stream, path);
+    if (setting !== undefined) connection.rows(setting);
     // SQLite would otherwise compile the first statement against the schema that this connection has last seen.
     connection.rows("SELECT 1 FROM sqlite_schema LIMIT 1");
     for (const { sql, method, result } of seen) {
@@ -165,6 +168,19 @@ export class History {
     }
     connection.script("ROLLBACK");
   }
+}
+
+function placeAll(transactions: readonly Transaction[], states: readonly StateId[]): Placed[] {
+  const settings = new Map<object, string>();
+  return transactions.flatMap((transaction) => {
+    const { stream, seen, sightings } = transaction;
+    if (sightings.length === 0 && seen.length === 1 && /^PRAGMA foreign_keys = \d$/.test(seen[0]!.sql)) {
+      settings.set(stream, seen[0]!.sql);
+      return [];
+    }
+    const placed = place(transaction, states);
+    return placed === null ? [] : { ...placed, setting: settings.get(stream) };
+  });
 }
 
 /** Null for a transaction that has neither seen nor changed anything. */

@@ -176,7 +176,7 @@ export class SyncStream implements UsedStream {
     try {
       await this.#run(rowsOf(this.#session, plainQuery(sql)));
     } catch (error) {
-      if (error instanceof SqlError && /cannot use your function|unsafe use/.test(error.message)) return;
+      if (error instanceof SqlError && /only built-in functions|unsafe use/.test(error.message)) return;
       throw error;
     }
     assert.fail(`keepsSchemaPortable: ${sql} is accepted`);
