@@ -119,3 +119,20 @@ test("B5 late abort: an abort that crosses its answer still ends the transaction
     await cluster.sleep(100);
     assert.ok(cluster.life(id).machine.durable.state.pins.isEmpty);
   }));
+
+test("in exclusive work too, an abort that crosses its answer ends the transaction", () =>
+  onCluster(async ({ client, program }) => {
+    await client.execute("CREATE TABLE t (a)");
+    await program.exclusive.run(async (shared) => {
+      const { port } = program.replica;
+      const ask = port.ask.bind(port);
+      const gone = new AbortController();
+      port.ask = (name, ...values) => ask(name, ...values).finally(() => gone.abort());
+      const impatient = new TestClient((path, body) => shared.answer("POST", path, body, gone.signal));
+      await impatient.stream().pipeline({ type: "sequence", sql: "BEGIN; INSERT INTO t VALUES (1)" });
+      await new TestClient((path, body) => shared.answer("POST", path, body)).execute(
+        "INSERT INTO t VALUES (2)",
+      );
+    });
+    assert.deepEqual(await client.rows("SELECT a FROM t"), [[2n]]);
+  }));

@@ -36,7 +36,10 @@ export class ExclusiveRuns {
     const work = (connection?: SharedConnection): Promise<void> =>
       new Promise((resolve, reject) => {
         const run = this.#services.add(
-          connection && { answer: (...request) => connection.answer(...request) },
+          connection && {
+            answer: (...request) => connection.answer(...request),
+            closeStream: (baton) => connection.closeStream(baton),
+          },
         );
         const end = (hasSucceeded: boolean): NextRun => {
           if (hasSucceeded) resolve();

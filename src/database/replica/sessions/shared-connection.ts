@@ -91,6 +91,12 @@ export class SharedConnection {
     return answer;
   }
 
+  /** For a client that has given up before it got the baton. This rolls back a transaction that it has begun. */
+  closeStream(baton: string | null): void {
+    if (baton !== null)
+      void this.answer("POST", "/v3/pipeline", JSON.stringify({ baton, requests: [{ type: "close" }] }));
+  }
+
   /** Ends the running request, which has no time limit, and refuses the others. Call `close` too. */
   abandon(): void {
     this.#isClosed = true;
