@@ -6,6 +6,7 @@ import { test } from "node:test";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { Failure } from "../sql/hrana/client-for-tests.js";
+import { HranaService } from "../sql/hrana/service.js";
 import { applyPrismaMigrations } from "../sql/migrations/prisma-migrations.js";
 import { BLOCK_BYTES } from "./blocks/blocks.js";
 import { Overlay } from "./blocks/changes/overlay.js";
@@ -526,4 +527,22 @@ test("while a large transaction keeps the disk busy, even a quick read runs in a
       await Promise.all([Promise.race([writing, cluster.sleep(1)]), reader.client.rows("SELECT 1")]);
     await writing;
     assert.equal(reader.threads.count, 1);
+  }));
+
+test("pages gone client stays: a port ends the transaction of a client that has gone meanwhile", () =>
+  onCluster(async ({ id, sessions }, _leader, cluster) => {
+    const service = new HranaService(sessions.backend("port"), { maxAnswerBytes: 1000, maxStreams: 1 });
+    const body = JSON.stringify({
+      requests: [{ type: "execute", stmt: { sql: "BEGIN TRANSACTION READONLY" } }],
+    });
+    const gone = new AbortController();
+    const { pages } = sessions.context;
+    const pin = pages.pin.bind(pages);
+    pages.pin = () => {
+      gone.abort();
+      return pin();
+    };
+    await service.answer("POST", "/v2/pipeline", body, gone.signal);
+    await cluster.sleep(100);
+    assert.ok(gone.signal.aborted && cluster.life(id).machine.durable.state.pins.isEmpty);
   }));

@@ -220,7 +220,7 @@ const SQL_BUGS: readonly Mutant[] = [
     file: "src/sql/hrana/service.ts",
     find: "this.#isClosed || gone?.aborted",
     replace: "this.#isClosed",
-    caughtBy: { search: "database", check: "leavesNothing" },
+    caughtBy: { tests: "src/database/sessions.test.ts" },
   },
   {
     name: "pages stale read",
