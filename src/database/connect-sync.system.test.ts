@@ -93,6 +93,8 @@ test("a forgotten transaction lets other writers go on, and fails until it is ro
   db.exec("BEGIN; INSERT INTO t VALUES ('lost')");
   await exec("INSERT INTO t VALUES ('other')");
   assert.throws(() => db.exec("INSERT INTO t VALUES ('half')"), /idleTransactionMs/);
+  db.exec("SAVEPOINT a; ROLLBACK TO a; RELEASE a");
+  assert.throws(() => db.exec("RELEASE a"), /idleTransactionMs/);
   db.exec("ROLLBACK");
   assert.deepEqual(column(db), ["other"]);
 });

@@ -175,8 +175,8 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
   {
     name: "Y5 schema",
     what: "the schema may name a function of the program",
-    file: "src/database/program/sync/sync-session.ts",
-    find: "own.size === 0",
+    file: "src/database/program/sync/statement-runner.ts",
+    find: "this.local.isBuiltIn(name)",
     replace: "true",
     caughtBy: { search: "database", scenario: "sync-connections", check: "keepsSchemaPortable" },
   },

@@ -100,6 +100,7 @@ export class RemoteConnection {
     if (call.kind !== "execute") return sqlErrorOf(error);
     const kind = kindOf(call.query.sql);
     if (endsTransaction(kind)) this.state = { ...this.state, isAutocommit: true };
+    if (isDeferredBegin(call.query.sql)) this.state = { ...this.state, isAutocommit: false };
     if (["rollback", "rollbackTo", "savepoint"].includes(kind) || isDeferredBegin(call.query.sql))
       return NO_RESULT;
     return sqlErrorOf(headOf(call.query.sql, 1) === "SELECT" ? this.#replica.closedError() : error);

@@ -54,11 +54,11 @@ export class LastingStream implements UsedStream {
     const interrupts = !isCalm && dice.chance(0.03);
     if (interrupts) connection.interrupt();
     const outcome = await running;
-    // Without the replica's thread, nothing knows the savepoints, and no statement can follow a BEGIN.
-    const isOrphaned = !this.#server.program.replica.port.isOpen;
+    // Without the replica, nothing knows the savepoints.
+    const isOrphaned = !this.#server.program.replica.takesCalls;
     const commits = sql.endsWith("COMMIT") || (sql.endsWith("RELEASE outer") && !isOrphaned);
     if (commits) assert.ok(connection.state.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
-    if (sql.endsWith("BEGIN") && !isOrphaned)
+    if (sql.endsWith("BEGIN"))
       assert.ok(!connection.state.isAutocommit, "staysAtomic: BEGIN has begun nothing");
     if (isOrphaned && sql.includes("ROLLBACK TO"))
       throw new Failure({ code: "CLOSED", message: "it has no replica" });

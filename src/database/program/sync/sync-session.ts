@@ -64,8 +64,8 @@ export class SyncSession {
   readonly #local: LocalConnection;
   readonly #isReadOnly: boolean;
   #transaction: Transaction | null = null;
-  /** The open savepoints, outermost first, if the transaction has begun with one. Otherwise there are none here. */
-  #savepoints: string[] = [];
+  /** The open transaction's savepoints, outermost first, with null for its BEGIN. */
+  #savepoints: (string | null)[] = [];
   /** A COMMIT has failed. ORMs then send ROLLBACK, whose error would hide that of the COMMIT. */
   #expectsRollback = false;
   /** The last cursor has left this connection for the next. */
@@ -255,7 +255,7 @@ export class SyncSession {
     if (endsTransaction(kind)) throw sqliteError(Code.ERROR, `cannot ${kind} - no transaction is active`);
     if (kind === "release" || kind === "rollbackTo")
       throw sqliteError(Code.ERROR, `no such savepoint: ${savepointIn(sql)}`);
-    this.#savepoints = kind === "savepoint" ? [savepointIn(sql).toLowerCase()] : [];
+    this.#savepoints = [kind === "savepoint" ? savepointIn(sql).toLowerCase() : null];
     if (isDeferredBegin(sql)) this.#transaction = { kind: "deferred", isConfirmed };
     else yield* this.#begin(statement, isConfirmed);
   }
@@ -296,7 +296,7 @@ export class SyncSession {
     const error = this.runner.run(open.view, statement, execution);
     if (!this.#local.isInTransaction) yield* this.#end(open, statement, error);
     else if (error !== null && this.#isCommit(statement)) this.#giveUp();
-    else if (error === null && this.#savepoints.length > 0) this.#followSavepoint(statement);
+    else if (error === null) this.#followSavepoint(statement);
     if (error !== null) throw error;
   }
 
@@ -313,10 +313,10 @@ export class SyncSession {
   /** ORMs count on savepoints and on ROLLBACK to succeed. */
   #continueFailed(error: SqlError, statement: SqlText): void {
     const { kind } = statement;
-    const releasesAll = this.#savepoints.length > 0 && this.#followSavepoint(statement) === 0;
-    if (endsTransaction(kind) || releasesAll) this.#transaction = null;
-    this.#expectsRollback = kind === "commit" || releasesAll;
-    if (releasesAll || !["rollback", "rollbackTo", "savepoint", "release"].includes(kind)) throw error;
+    const isCommit = this.#isCommit(statement);
+    if (isCommit || kind === "rollback") this.#transaction = null;
+    this.#expectsRollback = isCommit;
+    if (isCommit || (kind !== "rollback" && !this.#followSavepoint(statement))) throw error;
   }
 
   #isCommit({ kind, sql }: SqlText): boolean {
@@ -326,15 +326,15 @@ export class SyncSession {
     );
   }
 
-  /** Returns how many are open afterwards. */
-  #followSavepoint({ kind, sql }: SqlText): number {
+  /** Returns whether the statement makes a savepoint, or names one that is open. */
+  #followSavepoint({ kind, sql }: SqlText): boolean {
     const savepoints = this.#savepoints;
-    if (kind !== "savepoint" && kind !== "release" && kind !== "rollbackTo") return savepoints.length;
+    if (kind !== "savepoint" && kind !== "release" && kind !== "rollbackTo") return false;
     const name = savepointIn(sql).toLowerCase();
     const level = savepoints.lastIndexOf(name);
     if (kind === "savepoint") savepoints.push(name);
     else if (level >= 0) savepoints.length = kind === "release" ? level : level + 1;
-    return savepoints.length;
+    return kind === "savepoint" || level >= 0;
   }
 
   /** SQLite has ended the transaction with this statement. */
