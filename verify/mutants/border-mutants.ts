@@ -152,7 +152,7 @@ export const BORDER_MUTANTS: readonly Mutant[] = [
     name: "B5 unanswered",
     what: "calls wait for ever for a thread that has died",
     file: "src/library/threads/thread-port.ts",
-    find: "reject(unanswered)",
+    find: "waiting.reject(unanswered)",
     replace: "",
     caughtBy: { search: "database", scenario: "dying-threads", check: "endsWithThread" },
   },
