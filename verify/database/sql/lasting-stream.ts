@@ -58,7 +58,8 @@ export class LastingStream implements UsedStream {
     const isOrphaned = !this.#server.program.replica.takesCalls;
     const commits = sql.endsWith("COMMIT") || (sql.endsWith("RELEASE outer") && !isOrphaned);
     if (commits) assert.ok(connection.state.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
-    if (sql.endsWith("BEGIN"))
+    // A close rolls back a BEGIN that is on its way, and no statement can follow it.
+    if (sql.endsWith("BEGIN") && !isOrphaned)
       assert.ok(!connection.state.isAutocommit, "staysAtomic: BEGIN has begun nothing");
     if (isOrphaned && sql.includes("ROLLBACK TO"))
       throw new Failure({ code: "CLOSED", message: "it has no replica" });
