@@ -100,7 +100,7 @@ class Caller {
   readonly #random: Random;
   readonly #db: SyncDatabase;
   readonly #statements: SyncStatement[] = [];
-  /** A real statement keeps its function even if one that fits better is added. */
+  /** It is fixed for a run, because better-sqlite3 does not rebind old statements to a new overload. */
   readonly #hasVarargs: boolean;
   readonly #logged: string[] = [];
   readonly trace: string[] = [];

@@ -171,7 +171,7 @@ export class Connection {
   }
 
   /**
-   * Returns whether the statement is one that inserts, updates or deletes. One that throws may have committed all the
+   * Returns true for an insert, update or delete. A statement that throws may have committed all the
    * same, as `INSERT OR FAIL` does.
    */
   perform(sql: string, conditions: Conditions, execution: Execution): boolean {

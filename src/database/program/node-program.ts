@@ -30,7 +30,7 @@ function fakedWallNow(): number | null {
   if (Date.now !== builtInNow && BUILT_IN_NOW.test(Function.prototype.toString.call(Date.now)))
     builtInNow = Date.now;
   if (Date.now === builtInNow) return null;
-  // Frameworks wrap the function without changing its result. Another context has one that nobody has touched.
+  // Frameworks wrap the function without changing its result. A new context provides the original.
   realNow ??= runInNewContext("Date.now") as () => number;
   const before = realNow();
   const shown = Number(Date.now());

@@ -1,4 +1,4 @@
-// Starts a replica of the database on Node.js, in this thread, for a program at the other end of a channel.
+// Starts a database replica in the current Node.js thread, and serves the program over a channel.
 import { NodeClock } from "../../library/for-products/files.js";
 import { NODE_PLATFORM, startReplica } from "../../library/for-products/replicas.js";
 import { type ChannelEnd, Updates, withProviders } from "../../library/for-products/threads.js";

@@ -74,7 +74,7 @@ export class ControlServer {
     );
   }
 
-  /** Ends all timers, for a thread that outlives the replica. */
+  /** Cancels all timers, because the thread may outlive the replica. */
   stop(): void {
     this.#updates.stop();
     for (const { expiry } of this.#snapshots.values()) this.#clock.cancel(expiry);

@@ -69,7 +69,7 @@ export class SyncStream implements UsedStream {
     });
   }
 
-  /** Call this first, for a connection that has a function of the program. */
+  /** Registers a user-defined function. Call this before any statement. */
   defineFunction(): Promise<void> {
     return this.#call(async () => {
       await this.#run(this.#session.define(SAME));
