@@ -201,6 +201,7 @@ test("what cannot work names the way out", (t) => {
   assert.throws(() => db.table("files", {}), /json_each/);
   assert.throws(() => db.serialize(), /snapshot/);
   assert.throws(() => db.backup("copy.db"), /option backups/);
+  assert.throws(() => database.connectSync("app.db" as never), /no file name/);
   assert.throws(() => database.connectSync({ timeout: -1 }), /"timeout"/);
 });
 

@@ -35,7 +35,11 @@ export function facadeOf(program: ProgramSide, sync: () => SyncAccess, isLone: b
     fetch: fetchOf(service),
     prismaFetch: prismaFetchOf(service),
     sqlite3: sqlite3Of(program),
-    connectSync: (options) => new Database(sync(), options),
+    connectSync(options) {
+      if (typeof options === "string")
+        throw new TypeError("connectSync takes no file name, because the data is in dataDir: leave it out");
+      return new Database(sync(), options);
+    },
     betterSqlite3: betterSqlite3Of(sync),
     async exclusively(work) {
       checkExclusiveWork(work);
