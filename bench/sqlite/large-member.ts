@@ -68,7 +68,14 @@ void keepWriting();
 
 const requests = {
   status: async () => database.status(),
-  run: (name: string) => client.executeMultiple(WORK[name]!(rows)),
+  async run(name: string): Promise<void> {
+    const { blockedMs } = observed;
+    const script = WORK[name]!(rows);
+    // Generating a dump blocks the event loop too, but is no work of the database.
+    await sleep(2 * TICK_MS);
+    observed.blockedMs = blockedMs;
+    await client.executeMultiple(script);
+  },
   backUp: async (path: string) => pipeline((await database.snapshot()).pieces, createWriteStream(path)),
   async report(): Promise<Observed> {
     const found = observed;
