@@ -19,6 +19,13 @@ test("times with a zone, and spans", () => {
     [timeText(NOW + 7)]: 7,
     "10m": -600_000,
     "1h30m ago": -5_400_000,
+    "10 minutes ago": -600_000,
+    "1 Hour\u00a0 30 mins AGO": -5_400_000,
+    "1 week": -604_800_000,
+    [NOW / 1000]: 0,
+    [`@${NOW / 1000}.0079`]: 7,
+    "20270105T140259Z": 0,
+    "backups/synod-20270105T140258Z-5f3a9c01-2.snap.age": -1000,
     "0.5d": -43_200_000,
   }))
     assert.deepEqual(parse(text), { kind: "time", time: NOW + fromNowMs }, text);
@@ -32,6 +39,10 @@ test("whatever could mean another moment is refused", () => {
     "2027-01-05 14:02 CST",
     "2027-01-05 14:02+99",
     "2027-01-05",
+    "20270105",
+    "20270105140259",
+    "2 months ago",
+    "in 10 minutes",
   ];
   for (const text of [...times, "", "10", "10M", "10ms", "-10m", "14:02Z", "01/05/2027 14:02Z", "999999999d"])
     assert.throws(() => parse(text), /--until must be a time with its zone/, text);
