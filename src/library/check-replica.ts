@@ -108,9 +108,10 @@ export interface ReplicaOptions<Machine> {
    * With a database and with `sqliteMachine` it can also be an SQLite file, which is not changed. For `sqliteMachine`,
    * `migrations` says how many of the program's it has already, unless Drizzle, Prisma or Synod has noted that in it.
    *
-   * The path can be `s3://bucket/key`, or `s3://bucket/prefix/` for the newest backup there; a prefix has no effect on
-   * any directory that was restored, except to correct the option `shards` before the cluster is formed. An encrypted
-   * backup needs `identity`, the path of a file from `age-keygen`. `credentials` is as in `backups`.
+   * The path can also be `s3://bucket/key`, or a folder or `s3://bucket/prefix/` for the newest backup there. Those two
+   * have no effect on any directory that was restored, except to correct the option `shards` before the cluster is
+   * formed. An encrypted backup needs `identity`, the path of a file from `age-keygen`. `credentials` is as in
+   * `backups`.
    */
   readonly restore?:
     | string

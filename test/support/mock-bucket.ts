@@ -20,6 +20,16 @@ type Reply = readonly [status: number, body: string | Buffer];
 
 const refusal = (status: number, code: string): Reply => [status, `<Error><Code>${code}</Code></Error>`];
 
+function listing(all: readonly string[], query: URLSearchParams): string {
+  const prefix = query.get("prefix")!;
+  const after = query.get("continuation-token") ?? query.get("start-after") ?? "";
+  const keys = all.filter((key) => key > after && key.startsWith(prefix)).sort();
+  const page = keys.slice(0, 1000);
+  const next =
+    keys.length > page.length ? `<NextContinuationToken>${page.at(-1)}</NextContinuationToken>` : "";
+  return `<IsTruncated>${next !== ""}</IsTruncated>${next}${page.map((key) => `<Key>${key}</Key>`).join("")}`;
+}
+
 export async function startMockBucket(): Promise<MockBucket> {
   const objects = new Map<string, Buffer>();
   const uploads = new Map<string, Buffer>();
@@ -33,11 +43,7 @@ export async function startMockBucket(): Promise<MockBucket> {
   ): Reply => {
     const key = decodeURIComponent(url.pathname).split("/").slice(2).join("/");
     const upload = url.searchParams.get("uploadId");
-    if (key === "") {
-      const keys = [...objects.keys()].filter((each) => each.startsWith(url.searchParams.get("prefix")!));
-      const listed = keys.sort().map((each) => `<Key>${each}</Key>`);
-      return [200, `<IsTruncated>false</IsTruncated>${listed.join("")}`];
-    }
+    if (key === "") return [200, listing([...objects.keys()], url.searchParams)];
     if (url.searchParams.has("uploads")) return [200, `<UploadId>${++lastUpload}</UploadId>`];
     if (method === "GET") return objects.has(key) ? [200, objects.get(key)!] : refusal(404, "NoSuchKey");
     const kept = upload === null ? objects : uploads;

@@ -1,6 +1,7 @@
 // Rewinds every form of the library with real files: from its archive, and from its data directory.
+
 import assert from "node:assert/strict";
-import { existsSync, readdirSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -15,6 +16,7 @@ import { PROGRAM } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { start } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
+import { runSql, sql, startSqlServer } from "../support/sql-server.js";
 import { until } from "../support/until.js";
 
 type Options = Pick<DatabaseOptions, "id" | "members" | "dataDir" | "backups" | "restore" | "metrics">;
@@ -133,19 +135,66 @@ describe("rewinding", { concurrency: 3 }, () => {
           : snapshot("rewind", source, to, ...flags));
         return (await open(t, form, { restore: to })).count();
       };
-      assert.ok((await snapshot("status", backup)).includes(`, ${form}, `));
-      await assert.rejects(
-        open(t, form, { restore: backup }),
-        /would lose the writes .* synod snapshot rewind/,
-      );
+      assert.ok((await snapshot("status", from)).includes(`, ${form}, `));
+      for (const restore of [backup, from])
+        await assert.rejects(open(t, form, { restore }), /would lose the writes .* synod snapshot rewind/);
       assert.equal(await countAt(from, { until: time }), 2);
       assert.equal(await countAt(from, { until: "latest" }), 3);
       rmSync(join(from, "log"), { recursive: true });
       const moment = form === "createDatabase" ? { untilSlot: slot } : { until: time };
       assert.equal(await countAt(from, { ...moment, dataDir }), 2);
       assert.equal(await countAt(dataDir, moment), 2);
+      const last = newFile();
+      const saving = snapshot("save", last, "--data-dir", dataDir);
+      if (machine) return assert.rejects(saving, /save the pieces of snapshot\(\)/);
+      await saving;
+      assert.equal(await (await open(t, form, { restore: last })).count(), 3);
     });
   }
+
+  test("a folder is restored once, and not while its archive has later writes", async (t) => {
+    const { from } = await withPast(t, "synod/database");
+    await assert.rejects(snapshot("extract", from, newFile()), /lacks the writes .* synod snapshot rewind/);
+    assert.match((await runSql([from, "SELECT 1"])).stderr, /Warning: it lacks the writes/);
+    rmSync(join(from, "log"), { recursive: true });
+    const options = { restore: from, dataDir: scratchFolder(), backups: { to: from } };
+    const first = await open(t, "synod/database", options);
+    await first.add();
+    const count = await first.count();
+    await until(() => readdirSync(from).filter((name) => name.endsWith(".snap")).length === 2);
+    await first.replica.close();
+    assert.equal(await (await open(t, "synod/database", options)).count(), count);
+    await assert.rejects(open(t, "synod/database", { restore: from }), /several clusters/);
+  });
+
+  test("the directory of a killed database is saved with its last write, unless it is damaged", async (t) => {
+    const dataDir = scratchFolder();
+    const url = `http://127.0.0.1:${await freePort()}`;
+    const server = startSqlServer(url, "--data-dir", dataDir);
+    t.after(() => server.stop());
+    await server.line("ready");
+    const last = newFile();
+    await assert.rejects(snapshot("save", last, "--data-dir", dataDir), /in use/);
+    await sql([url, `${TABLE}; ${INSERT}`]);
+    await server.stop("SIGKILL");
+    const state = join(dataDir, "database");
+    const files = () => readdirSync(state).map((name) => readFileSync(join(state, name)));
+    const before = files();
+    await snapshot("save", last, "--data-dir", dataDir);
+    assert.deepEqual(files(), before);
+    const restoredDir = scratchFolder();
+    const { replica, count } = await open(t, "synod/database", { restore: last, dataDir: restoredDir });
+    assert.equal(await count(), 1);
+
+    await replica.close();
+    const pages = join(
+      restoredDir,
+      "database",
+      readdirSync(join(restoredDir, "database")).find((name) => name.endsWith(".pages"))!,
+    );
+    writeFileSync(pages, readFileSync(pages).fill(7, 5000, 5010));
+    await assert.rejects(snapshot("save", newFile(), "--data-dir", restoredDir), /its state is damaged; use/);
+  });
 
   test("mistakes are refused, and leave no file", async (t) => {
     const { from, backup } = await withPast(t, "state machine");

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 import { crc32 } from "../../src/base/crc32.js";
 import { messageOf } from "../../src/base/thrown.js";
 import type { Chain } from "../../src/library/node/backup/archive/chains.js";
-import { parsePieceName } from "../../src/library/node/backup/archive/piece-names.js";
+import { parsePieceName, seriesOf } from "../../src/library/node/backup/archive/piece-names.js";
 import type { Chunks } from "../../src/library/node/backup/destination.js";
-import { Archive, seriesOf } from "../../src/library/node/rewind/archive.js";
+import { Archive } from "../../src/library/node/rewind/archive.js";
 import { TimeUnknown, withArchiveRoute } from "../../src/library/node/rewind/archive-route.js";
 import type { BackupStream } from "../../src/library/node/rewind/backup-stream.js";
 import { withBackupStream } from "../../src/library/node/rewind/backup-stream.js";
@@ -16,6 +16,7 @@ import type { Replayed } from "../../src/library/node/rewind/replaying.js";
 import { replayRoute } from "../../src/library/node/rewind/replaying.js";
 import type { Route } from "../../src/library/node/rewind/route.js";
 import { OutOfReach } from "../../src/library/node/rewind/route.js";
+import { type Scope, scopeOf } from "../../src/library/node/rewind/scope.js";
 import { spansOf } from "../../src/library/node/rewind/spans.js";
 import type { Dice } from "../dice.js";
 import type { Machine } from "./past.js";
@@ -37,8 +38,10 @@ export interface RewoundState {
   readonly state: Uint8Array;
 }
 
-export function archiveOf(files: Files, only?: string): Promise<Archive> {
-  return Archive.open(destinationOf(files), async (bytes) => bytes, only);
+const EVERYTHING: Scope = { by: "slot", from: 0, to: Number.POSITIVE_INFINITY };
+
+export function archiveOf(files: Files, only?: string, scope: Scope = EVERYTHING): Promise<Archive> {
+  return Archive.open(destinationOf(files), async (bytes) => bytes, scope, only);
 }
 
 /** The digest is that of another machine, which has loaded the result. */
@@ -179,8 +182,10 @@ export class Rewinds {
   }
 
   async #attempt(files: Files, moment: Moment, only?: string): Promise<RewoundState | OutOfReach> {
+    // As in a long archive, only the nearest chains are listed.
+    const scope = { ...scopeOf(moment), enoughPieces: 0 };
     try {
-      return await withArchiveRoute(await archiveOf(files, only), moment, (route) =>
+      return await withArchiveRoute(await archiveOf(files, only, scope), moment, (route) =>
         follow(this.#subject, files, route),
       );
     } catch (error) {

@@ -5,6 +5,7 @@ import { concatBytes } from "../../src/base/bytes.js";
 import type { Clock } from "../../src/base/clock.js";
 import { sleep } from "../../src/base/wait.js";
 import { parsePieceName } from "../../src/library/node/backup/archive/piece-names.js";
+import { headsAmong } from "../../src/library/node/backup/archive/piece-store.js";
 import type { Chunks, Destination } from "../../src/library/node/backup/destination.js";
 import { NameTaken } from "../../src/library/node/backup/local-files.js";
 import type { BackupMedium } from "../../src/library/node/backup/medium.js";
@@ -68,7 +69,9 @@ export class SimStore {
       list: () => request(plain.list),
       delete: ({ name }) => request(() => void this.files.delete(name)),
       pieces: {
-        list: (prefix) => request(() => plain.pieces.list(prefix)),
+        heads: () => request(plain.pieces.heads),
+        list: (backups) => request(() => plain.pieces.list(backups)),
+        hasAll: (names) => request(() => plain.pieces.hasAll(names)),
         read: (name) => request(() => plain.pieces.read(name)),
         write: (name, bytes) => request(() => this.#writePiece(name, bytes, past, clock)),
         delete: (name) => request(() => this.#deletePiece(name, past)),
@@ -127,8 +130,10 @@ export function destinationOf(files: Files): Destination {
     isAbandoned: refuse,
     delete: refuse,
     pieces: {
-      list: async (prefix) =>
-        [...files.keys()].filter((name) => name.startsWith(prefix) && name.endsWith(".log")),
+      heads: () => headsAmong([...files.keys()]),
+      list: async (backups) =>
+        [...files.keys()].filter((name) => backups.includes(parsePieceName(name)?.backup ?? "")),
+      hasAll: async (names) => names.every((name) => files.has(name)),
       read: async (name) => files.get(name)?.bytes ?? null,
       write: refuse,
       delete: refuse,

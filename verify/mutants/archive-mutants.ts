@@ -38,8 +38,8 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     also: [
       {
         file: `${LIBRARY}/node/backup/archive/chain-writer.ts`,
-        find: "await log.hasPassed(end)",
-        replace: "end.slot <= log.end.slot",
+        find: "await log.hasPassed(chain.end)",
+        replace: "chain.end.slot <= log.end.slot",
       },
     ],
     caughtBy: { search: "archive", check: "ownChain" },
@@ -48,8 +48,8 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     name: "archive other past",
     what: "a member continues a chain without comparing its own log",
     file: `${LIBRARY}/node/backup/archive/chain-writer.ts`,
-    find: "await log.hasPassed(end)",
-    replace: "end.slot <= log.end.slot",
+    find: "await log.hasPassed(chain.end)",
+    replace: "chain.end.slot <= log.end.slot",
     caughtBy: {
       search: "archive",
       scenario: "two-histories",

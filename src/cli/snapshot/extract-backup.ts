@@ -1,11 +1,12 @@
 // `snapshot extract`: finds out what a backup is of, and writes its data in the format of etcd or SQLite.
+
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { formatSize } from "../../base/byte-size.js";
 import { shellWord } from "../../base/shell-words.js";
 import { extractDatabase } from "../../database/extract-database.js";
-import { withPart } from "../../library/node/backup/local-files.js";
+import { withPart, withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/format.js";
 import { withMemberBackup } from "../../server/backup/back-up-member.js";
 import { isBolt } from "../../server/backup/bolt-file.js";
@@ -14,6 +15,7 @@ import { StageLine } from "../client/stage-line.js";
 import { CommandFailed } from "../failures.js";
 import { counted } from "../format/counted.js";
 import { etcdNeeds } from "./etcd-needs.js";
+import { isOfSql, saveFromDirectory } from "./save-backup.js";
 
 export const EXTRACT_HELP = `
 A backup of the key-value store becomes a snapshot for etcdutl snapshot restore of etcd 3.5 to 3.7, with keys,
@@ -22,8 +24,18 @@ you can give the data directory of a stopped member, as with snapshot save --dat
 
 A backup of synod/database or synod/sqlite becomes an ordinary SQLite file.`;
 
+const OF_ONE_MEMBER =
+  "Warning: the snapshot has all writes that this member had accepted, confirmed or not. Other members may have later ones";
+
 export async function extractBackup(source: string, path: string): Promise<void> {
   const kind = await kindOf(source);
+  if (kind === "member" && (await isOfSql(source))) {
+    await withTemporaryFile(async (file) => {
+      await saveFromDirectory(file, source);
+      await extractBackup(file, path);
+    });
+    return console.error(OF_ONE_MEMBER);
+  }
   if (kind === "embedded") {
     await withPart(path, "refuse", (part) => extractDatabase(source, part));
     return console.log(`Database saved at ${path}`);
@@ -36,10 +48,7 @@ export async function extractBackup(source: string, path: string): Promise<void>
   console.log(
     `For each member of etcd, run this with its name, data directory and peers:\n  etcdutl snapshot restore ${shellWord(path)}`,
   );
-  if (kind === "member")
-    console.error(
-      "Warning: the snapshot has all writes that this member had accepted, confirmed or not. Other members may have later ones",
-    );
+  if (kind === "member") console.error(OF_ONE_MEMBER);
   for (const need of etcdNeeds(extracted)) console.error(`Warning: ${need}`);
 }
 

@@ -3,42 +3,47 @@
 import { resolve } from "node:path";
 import { Command } from "commander";
 import { byProgress } from "../../library/node/backup/archive/chains.js";
+import { type NamedPiece, seriesOf } from "../../library/node/backup/archive/piece-names.js";
 import type { Reading } from "../../library/node/backup/places.js";
 import { failedAt } from "../../library/node/backup/places.js";
 import { NodeDisk } from "../../library/node/directory/node-disk.js";
-import { seriesOf } from "../../library/node/rewind/archive.js";
+import type { Archive } from "../../library/node/rewind/archive.js";
 import { DirectoryLog } from "../../library/node/rewind/directory-log.js";
 import { pointText, timeText } from "../../library/node/rewind/moment.js";
+import {
+  entriesAround,
+  type ListedEntry,
+  type Period,
+  stretchesOf,
+} from "../../library/node/rewind/period.js";
 import { noArchive } from "../../library/node/rewind/rewinding.js";
-import type { LogPart } from "../../library/node/rewind/route.js";
 import { commandsIn } from "../../library/node/rewind/route.js";
+import { LATEST, type Scope } from "../../library/node/rewind/scope.js";
 import { openArchive, sourceOf, withBackupAt } from "../../library/node/rewind/source.js";
-import { partsBetween, spansOf } from "../../library/node/rewind/spans.js";
+import { type Span, spansOf } from "../../library/node/rewind/spans.js";
 import type { Mark } from "../../library/replica/state/timeline.js";
 import { UsageError } from "../failures.js";
+import { counted } from "../format/counted.js";
 import { printableLine } from "../sql/printable.js";
-import { checkedPlace, identityOption, mended, readingOf } from "./backup-source.js";
+import { checkedPlace, identityOption, mended, readingOf, warnOnce } from "./backup-source.js";
 import type { Product } from "./products.js";
 import { productOfBackup, productOfDirectory } from "./products.js";
-import { momentFlag } from "./rewind-command.js";
+import { MOMENT_HELP, momentFlag } from "./rewind-command.js";
 
 const HELP = `
 The source is as for snapshot rewind. Without --since and --until, this shows what the archive covers, and its gaps.
-That needs no key, and does not verify the pieces.
+That needs no key, and does not verify the pieces. In a long archive, it checks only the newest part, or the period.
 
 To undo a commit in the list, rewind to the slot before it. The list has all that is in the log, including requests
-that were refused or repeated.`;
+that were refused or repeated, and commits whose time is unknown.
+${MOMENT_HELP}`;
+
+const HEADING = rowOf("TIME", "SLOT", "BYTES", "CHANGES");
 
 interface HistoryFlags {
   readonly since?: string;
   readonly until?: string;
   readonly dataDir?: string;
-}
-
-/** In milliseconds since 1970. */
-interface Period {
-  readonly since: number;
-  readonly until: number;
 }
 
 export function historyCommand(): Command {
@@ -87,35 +92,68 @@ async function showDirectory(dataDir: string, period: Period | null): Promise<vo
   await DirectoryLog.with(dataDir, NodeDisk.forReading(resolve(dataDir)), product.timeOf, async (log) => {
     const needs = log.after === 0 ? "no backup" : `a backup of slot ${log.after} or later`;
     console.log(`The log in ${dataDir} has slots ${log.after + 1}-${log.upTo}, so a rewind needs ${needs}`);
-    if (period !== null) await listCommits(log.parts(), product, period);
+    if (period === null) return;
+    await show(HEADING);
+    await listCommits(entriesIn(log, period), product.reader());
+    const caveat = log.caveatFor({ kind: "latest" });
+    if (caveat !== null) warnOnce(caveat);
   });
 }
 
+async function* entriesIn(log: DirectoryLog, { since, until }: Period): AsyncGenerator<ListedEntry[]> {
+  const mayBeIn = (time: number | undefined): boolean =>
+    time === undefined || (time >= since && time <= until);
+  for await (const { entries } of log.parts())
+    yield entries.map((entry) => ({ ...entry, isInPeriod: mayBeIn(entry.time) }));
+}
+
 async function showArchive(from: string, reading: Reading, period: Period | null): Promise<void> {
-  const archive = await openArchive(from, reading);
+  const scope: Scope = period === null ? LATEST : { by: "time", from: period.since, to: period.until };
+  const archive = await openArchive(from, reading, scope);
   if (archive === null || archive.pieces.length === 0) throw noArchive(from, "--data-dir");
   const spans = spansOf(archive);
   for (const series of new Set(archive.pieces.map(seriesOf))) {
     console.log(`Cluster with the series ${series}:`);
+    const pieces = archive.pieces.filter((piece) => seriesOf(piece) === series).sort(byProgress);
+    const unlisted = archive.unlisted.filter((piece) => seriesOf(piece) === series).sort(byProgress);
+    const isEarlier = (head: NamedPiece): boolean => byProgress(head, pieces[0]!) < 0;
+    showUnlisted(unlisted.filter(isEarlier));
     let end: Mark | undefined;
     for (const span of spans.filter((each) => each.series === series)) {
       if (end !== undefined) console.log(`  GAP  ${rangeText(end, span.start)}`);
       end = span.end;
       console.log(`  from ${rangeText(span.start, end)}`);
-      if (period === null || end.time < period.since || span.start.time > period.until) continue;
-      const product = await withBackupAt(
-        archive.placeOf(span.chains.at(-1)!.backup),
-        reading,
-        productOfBackup,
-      );
-      await listCommits(partsBetween(archive, span, period.since, period.until), product, period);
+      if (period !== null) await listSpan(archive, span, reading, period);
     }
-    const last = archive.pieces
-      .filter((piece) => seriesOf(piece) === series)
-      .sort(byProgress)
-      .at(-1)!;
+    const last = pieces.at(-1)!;
     if (last.slot > (end?.slot ?? 0))
       console.log(`  GAP  up to ${pointText(last)}: a piece or a backup is missing`);
+    showUnlisted(unlisted.filter((head) => !isEarlier(head)));
+  }
+}
+
+function showUnlisted(heads: readonly NamedPiece[]): void {
+  if (heads.length === 0) return;
+  console.log(
+    `  from ${pointText(heads[0]!)}: the log of ${counted(heads.length, "backup")}, which is checked only if --since and --until include it`,
+  );
+}
+
+async function listSpan(archive: Archive, span: Span, reading: Reading, period: Period): Promise<void> {
+  const chains = span.chains.filter(
+    ({ pieces }) =>
+      pieces.some(({ time }) => time >= period.since) && pieces.some(({ time }) => time <= period.until),
+  );
+  if (chains.length === 0) return;
+  const product = await withBackupAt(archive.placeOf(chains.at(-1)!.backup), reading, productOfBackup);
+  const read = product.reader();
+  await show(HEADING);
+  for await (const stretch of stretchesOf(archive, chains)) {
+    if (stretch.isFork)
+      await show(
+        `  Another history after slot ${stretch.after}, in ${archive.placeOfPiece(stretch.chain.end)}:\n`,
+      );
+    await listCommits(entriesAround(archive, stretch, period, product.timeOf), read);
   }
 }
 
@@ -123,20 +161,19 @@ function rangeText(start: Mark, end: Mark): string {
   return `${pointText(start)} to ${pointText(end)}`;
 }
 
+function rowOf(time: string, slot: string, bytes: string, changes: string): string {
+  return `${`${time.padEnd(24)} ${slot.padStart(10)} ${bytes.padStart(10)}  ${changes}`.trimEnd()}\n`;
+}
+
 async function listCommits(
-  parts: AsyncIterable<LogPart>,
-  product: Product,
-  { since, until }: Period,
+  parts: AsyncIterable<readonly ListedEntry[]>,
+  read: ReturnType<Product["reader"]>,
 ): Promise<void> {
-  const read = product.reader();
-  const rowOf = (time: string, slot: string, bytes: string, changes: string): string =>
-    `${`${time.padEnd(24)} ${slot.padStart(10)} ${bytes.padStart(10)}  ${changes}`.trimEnd()}\n`;
-  await show(rowOf("TIME", "SLOT", "BYTES", "CHANGES"));
-  for await (const { entries } of parts) {
+  for await (const entries of parts) {
     let rows = "";
-    for (const { slot, value, time } of entries) {
+    for (const { slot, value, time, isInPeriod } of entries) {
       const commits = commandsIn(value).flatMap((command) => read(command) ?? []);
-      if (time !== undefined && (time < since || time > until)) continue;
+      if (!isInPeriod) continue;
       for (const { bytes, changes } of commits)
         rows += rowOf(
           time === undefined ? "(no time)" : timeText(time),

@@ -15,6 +15,7 @@ import { peekInto } from "../../library/node/directory/whose-directory.js";
 import type { BackupStream } from "../../library/node/rewind/backup-stream.js";
 import type { TimeOfCommand } from "../../library/node/rewind/directory-log.js";
 import type { StateForm } from "../../library/node/rewind/rewinding.js";
+import type { StoredForm } from "../../library/node/rewind/save-survivor.js";
 import { machineWithoutProgram } from "../../objects/object-machine.js";
 import { formOf } from "../../objects/offline/copies.js";
 import { describeKvCommand } from "../../server/backup/command-text.js";
@@ -60,7 +61,8 @@ const PROGRAM: Product = {
   open: () =>
     Promise.reject(
       new CommandFailed(
-        'only its own program can execute the log of this state machine: call rewind of "synod" with your machine, as docs/undo.md shows',
+        'only its own program can execute the log of this state machine: call rewind of "synod" with your machine, as docs/undo.md shows. ' +
+          "To save its last state, start the program, and save the pieces of snapshot(), which needs no majority",
       ),
     ),
   timeOf: timeOfStamped,
@@ -120,9 +122,16 @@ export async function productOfDirectory(dataDir: string): Promise<Product> {
       `${dataDir} has several shards, whose logs cannot be rewound to one moment: restore a backup instead`,
     );
   if (ofObjects !== null) return OBJECTS;
-  if (existsSync(pagesFolder(dataDir))) return DATABASE;
-  if (existsSync(join(dataDir, STORE_NAME))) return SERVER;
-  const folder = join(dataDir, "sqlite");
+  return (await sqlProductOf(dataDir)) ?? (existsSync(join(dataDir, STORE_NAME)) ? SERVER : PROGRAM);
+}
+
+/** Null unless the directory has the state of an SQL form. */
+export async function sqlProductOf(dataDir: string): Promise<(Product & StoredForm) | null> {
+  if (existsSync(pagesFolder(dataDir))) return { ...DATABASE, stateFolder: pagesFolder };
+  const stateFolder = (parent: string): string => join(parent, "sqlite");
+  const folder = stateFolder(dataDir);
   const file = (existsSync(folder) ? await readdir(folder) : []).find((name) => /^state-\d+\.db$/.test(name));
-  return file === undefined ? PROGRAM : productOfSqlite(chunksOf(join(folder, file)));
+  return file === undefined
+    ? null
+    : { ...(await productOfSqlite(chunksOf(join(folder, file)))), stateFolder };
 }

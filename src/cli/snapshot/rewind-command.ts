@@ -16,6 +16,10 @@ import { UsageError } from "../failures.js";
 import { checkedPlace, identityOption, mended, readingOf } from "./backup-source.js";
 import { productOfBackup, productOfDirectory } from "./products.js";
 
+export const MOMENT_HELP = `
+A time is "2027-01-05 14:02:59Z" or the same with an offset, 10m or "10 minutes ago", seconds since 1970 as from
+date +%s, or 20270105T140259Z as in the name of a backup.`;
+
 const HELP = `
 The source is the directory or s3://bucket/prefix/ of scheduled backups with an archived log. If several
 clusters share it, give the path of any backup of your cluster instead.
@@ -25,7 +29,8 @@ was committed after the time. No cluster is changed.
 Without an archive, add --data-dir: its log is executed on the newest backup that fits. While that log is complete,
 the data directory can also be the source. The server's log has no times, so it needs --until-slot.
 
-To find the moment, use snapshot history.`;
+To find the moment, use snapshot history.
+${MOMENT_HELP}`;
 
 const STAGES = {
   loading: "loading the backup",

@@ -42,7 +42,11 @@ export async function areOfObjects(dataDirs: readonly string[]): Promise<boolean
 export function refuseToDisplace(path: string): void {
   if (isUrl(path))
     throw new CommandFailed(
-      "a backup from stopped nodes may be incomplete: save it to a local file, and upload that",
+      "a backup from data directories may be incomplete: save it to a local file, and upload that",
+    );
+  if (statSync(path, { throwIfNoEntry: false })?.isDirectory())
+    throw new CommandFailed(
+      `a backup from data directories may be incomplete, so it must not become the newest in ${path}: name a file`,
     );
   if (existsSync(path))
     throw new CommandFailed(`${path} exists, and may be the better backup: choose another name`);

@@ -1,7 +1,7 @@
 // `snapshot save`, `snapshot status` and `snapshot restore`, with etcdctl's flags and output, for Synod's backups and
 // etcd's snapshots; and `snapshot extract`, which writes the formats of etcd and SQLite.
 
-import { existsSync, statSync } from "node:fs";
+import { existsSync } from "node:fs";
 import { constants } from "node:os";
 import { join, resolve } from "node:path";
 import { Command } from "commander";
@@ -26,12 +26,20 @@ import { joinRecipients, recipientsOf } from "../serve/backup-settings.js";
 import { numberedPeers } from "../serve/peer-urls.js";
 import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
 import type { Given, SettingName, Settings } from "../serve/settings.js";
-import { checkedPlace, identityOption, mended, SOURCE_HELP, warnOnce, withSource } from "./backup-source.js";
+import {
+  checkedPlace,
+  identityOption,
+  isDataDirectory,
+  mended,
+  SOURCE_HELP,
+  warnOnce,
+  withSource,
+} from "./backup-source.js";
 import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
 import { historyCommand } from "./history-command.js";
 import { libraryStatusText } from "./library-status.js";
 import { rewindCommand } from "./rewind-command.js";
-import { saveFromDirectory, saveFromServer } from "./save-backup.js";
+import { isOfSql, saveFromDirectory, saveFromServer } from "./save-backup.js";
 import {
   areOfObjects,
   type ObjectFlags,
@@ -59,14 +67,15 @@ function exitAtSignals(): void {
 }
 
 const SAVE_HELP = `
-The file can also be s3://bucket/key, or s3://bucket/prefix/ for a name with the time. The endpoint and the
-credentials come from the usual AWS_* variables and files.
+The file can also be s3://bucket/key, or a folder or s3://bucket/prefix/ for a name with the time. The endpoint and
+the credentials come from the usual AWS_* variables and files.
 
 An existing backup is replaced only when the new one is verified. There is no time limit unless --command-timeout is
 given, which then limits the transfer from the member.
 
 With --data-dir, no member has to run. The backup then also has the writes that the member had accepted without
-knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good.
+knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good. It also
+saves the directory of openDatabase, synod sql serve or createDatabase, to a new local file.
 
 For synod/objects, repeat --data-dir for every node that is left, and name a new local file. Each shard is saved from
 its most advanced copy, and a line for each says whether it may lack its last commands. If nodes of Synod 0.4.0
@@ -124,6 +133,7 @@ function save(): Command {
     if (dataDir !== undefined) {
       if (dataDirs.length > 1)
         console.error(`Warning: a backup is of one member, so only ${dataDir} is used`);
+      if (await mended(dataDir, () => isOfSql(dataDir))) refuseToDisplace(path);
       const { place, made } = await saveWith((file) => saveFromDirectory(file, dataDir));
       console.log(`Snapshot saved at ${place}${acceptedText(made)}`);
       return;
@@ -253,7 +263,7 @@ function restore(): Command {
     )
     .option(
       "--skip-if-restored",
-      "do nothing if --data-dir was restored with the same file, revision and bump; with a prefix, from any backup",
+      "do nothing if --data-dir was restored with the same file, revision and bump; with a folder or a prefix, from any backup",
     )
     .addOption(identityOption())
     .option("--skip-hash-check", "accept a file whose SHA-256 checksum is missing or wrong");
@@ -297,9 +307,8 @@ function restore(): Command {
       return console.log(`${dataDir} was restored before, and stays as it is`);
     if (!skipsIfRestored || (await mended(dataDir, () => restoredSumOf(resolve(dataDir)))) === undefined)
       await mended(path, () => refuseIfLogIsNewer(path, { warn: warnOnce }));
-    const isDirectory = statSync(path, { throwIfNoEntry: false })?.isDirectory() === true;
     const { backup, clusterId, isSkipped } = await mended(dataDir, () =>
-      isDirectory
+      isDataDirectory(path)
         ? withMemberBackup(path, (file) => restore(file, path))
         : withSource(command, path, restore),
     );
@@ -322,7 +331,7 @@ function extract(): Command {
     .usage("<backup> <file>")
     .argument("[files...]")
     .addOption(identityOption())
-    .addHelpText("after", EXTRACT_HELP);
+    .addHelpText("after", `${EXTRACT_HELP}\n${SOURCE_HELP}`);
   return command.action(async () => {
     const [backup, path, ...more] = command.args;
     if (!backup || !path || more.length > 0)
@@ -330,7 +339,15 @@ function extract(): Command {
         "snapshot extract requires two arguments: the backup, and a name for the new file",
       );
     if (existsSync(path)) throw new CommandFailed(`${path} exists: remove it, or choose another name`);
-    await mended(path, () => withSource(command, orEtcdFile(backup), (file) => extractBackup(file, path)));
+    const source = orEtcdFile(backup);
+    const refuse = (text: string): never => {
+      throw new CommandFailed(`${text}\nTo go without them, name that backup`);
+    };
+    await mended(path, () =>
+      isDataDirectory(source)
+        ? extractBackup(source, path)
+        : withSource(command, source, (file) => extractBackup(file, path), refuse),
+    );
   });
 }
 

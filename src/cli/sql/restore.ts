@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { constants, copyFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Command } from "commander";
+import { shellWord } from "../../base/shell-words.js";
 import { isForeseen } from "../../base/thrown.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
 import { openDatabase } from "../../database/open-database.js";
@@ -12,6 +13,7 @@ import { PIECES_FOLDER } from "../../library/node/backup/archive/piece-names.js"
 import { withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { parseBackupName } from "../../library/node/backup/names.js";
 import { refuseIfLogIsNewer } from "../../library/node/rewind/newer-log.js";
+import { IDENTITY_NAME } from "../../library/wal/open-log.js";
 import { CommandFailed } from "../failures.js";
 import { hasData } from "../serve/data-dir-failure.js";
 import { checkedPlace, mended, warnOnce, withSource } from "../snapshot/backup-source.js";
@@ -20,6 +22,10 @@ import { printable } from "./printable.js";
 export async function restore(command: Command, backup: string, dataDir: string): Promise<void> {
   if (await hasData(dataDir))
     throw new CommandFailed(`${dataDir} has data already: move it aside, or choose another --data-dir`);
+  if (existsSync(join(backup, IDENTITY_NAME)))
+    throw new CommandFailed(
+      `${backup} is a data directory: save it with synod snapshot save last.snap --data-dir ${shellWord(backup)}, and restore that file`,
+    );
   await mended(backup, () => refuseIfLogIsNewer(checkedPlace(backup), { warn: warnOnce }));
   await (await openRestored(command, backup, dataDir)).close();
   console.log(`Restored into ${dataDir}. Start one replica on it, and the others on empty directories.`);

@@ -20,7 +20,10 @@ back open transactions, and hand over leadership. See docs/sql-server.md.`;
 export function sqlCommand(): Command {
   const command = new Command("sql")
     .usage("[options] <database> [sql]")
-    .argument("<database>", "the URL of a replica; or a backup or an SQLite file, which is only read")
+    .argument(
+      "<database>",
+      "the URL of a replica; or a backup, a folder of backups or an SQLite file, which is only read",
+    )
     .argument("[sql]", "statements, or a command such as .tables")
     .addOption(new Option("--json", "print each result as an array of objects").conflicts(["csv", "insert"]))
     .addOption(new Option("--csv", "print rows as CSV, with a header").conflicts("insert"))

@@ -51,7 +51,11 @@ export async function backUpMember(dataDir: string, file: string): Promise<Membe
     const { clusterId, isWitness } = (await readIdentity(disk)) ?? {};
     if (isWitness === true) throw unusable(path, "this member is a witness, which has no data");
     if (clusterId === undefined || !(await hasState(path)))
-      throw unusable(path, "it has no state of a key-value store");
+      throw new DataDirectoryError(
+        `cannot use the data directory ${path}: it has no state of a key-value store. If it is of a database or of objects, use synod snapshot save --data-dir. ` +
+          "If it is of your own state machine, start that program, and save the pieces of snapshot(), which needs no majority. " +
+          "Otherwise use the directory of another member, or a backup",
+      );
     if ((await readFence(disk)) !== null)
       throw unusable(path, "its state differs from that of the other members");
     return await withStoreCopy(path, async (scratch) => {

@@ -73,6 +73,8 @@ before(async () => {
   assert.equal(done("snapshot", "save", "one.snap"), "Snapshot saved at one.snap\n");
   done("put", "later", "5");
   done("snapshot", "save", "two.snap");
+  mkdirSync(join(directory, "by-hand"));
+  done("snapshot", "save", "by-hand");
   await first.stop("SIGTERM");
 });
 
@@ -100,6 +102,11 @@ test("the status of a backup, in every format", () => {
   );
 });
 
+test("a folder stands for its newest backup", () => {
+  assert.match(done("snapshot", "restore", "by-hand", "--data-dir", "from-folder"), /restored 3 keys/);
+  assert.match(done("snapshot", "extract", "by-hand", "from-folder.db"), /3 keys/);
+});
+
 test("everything in a data directory is private, even if the directory is not", () => {
   const names = readdirSync(join(directory, "first"));
   assert.ok(names.includes("store"));
@@ -115,7 +122,7 @@ test("wrong usage gets an error and leaves nothing behind", () => {
     told("snapshot", "save", "x", "--endpoints", "a:1,b:2"),
     /^2 Error: snapshot save works with a single endpoint, but --endpoints has 2/,
   );
-  assert.match(told("snapshot", "save", "folder"), /^1 Error: folder is a directory/);
+  assert.match(told("snapshot", "save", "first"), /^1 Error: first is a directory/);
   assert.match(told("snapshot", "save", "none/x"), /^1 Error: none\/x.\w+.part: no such file or directory/);
   assert.match(told("snapshot", "save", "y".repeat(300)), /^1 Error: y+: the name is too long/);
   assert.match(told("snapshot", "save", "x", "--dial-timeout", "100ms"), /^1 Error: cannot connect to/);
@@ -128,7 +135,8 @@ test("wrong usage gets an error and leaves nothing behind", () => {
   assert.match(told("snapshot", "status", "none"), /^1 Error: none: no such file/);
   assert.match(told("snapshot", "status", "cut.snap"), /^1 Error: cut.snap is truncated, or was changed/);
   assert.match(told("snapshot", "status", "text"), /^1 Error: text is not a snapshot of Synod/);
-  assert.match(told("snapshot", "status", "folder"), /^1 Error: folder is a directory: .* use synod status/);
+  assert.match(told("snapshot", "status", "first"), /^1 Error: first is a directory: .* use synod status/);
+  assert.match(told("snapshot", "status", "folder"), /^1 Error: there is no backup under folder/);
   assert.match(
     told("snapshot", "restore", "cut.snap", "--data-dir", "new"),
     /^1 Error: cut.snap is truncated/,

@@ -1,10 +1,12 @@
 // `synod sql DATABASE`: connects to a replica or opens a backup, and gives the shell its input.
+
 import { readFileSync, statSync } from "node:fs";
 import { constants } from "node:os";
 import { addAbortSignal } from "node:stream";
 import type { Command } from "commander";
 import { withTemporaryFile } from "../../../library/node/backup/local-files.js";
 import { CommandFailed, UsageError } from "../../failures.js";
+import { isDataDirectory } from "../../snapshot/backup-source.js";
 import { printableLine } from "../printable.js";
 import { givenSettings } from "../server/settings.js";
 import { readToken } from "../token.js";
@@ -112,8 +114,8 @@ function checkFile(path: string): void {
     throw new UsageError(
       `${printableLine(path.split("?")[0]!)} is neither a file nor a URL that begins with http:// or https://`,
     );
-  if (found.isDirectory())
+  if (isDataDirectory(path))
     throw new UsageError(
-      `${path} is a directory: name a backup, or the URL of a replica. A program gets a URL with database.listen(), and a directory with synod sql serve`,
+      `${path} is a directory without backups: name a backup, or the URL of a replica. A program gets a URL with database.listen(), and a directory with synod sql serve`,
     );
 }

@@ -1,7 +1,6 @@
 // Backups under a prefix in an object store. There are no renames, so an upload has its name before it is verified.
 // Rule: a mark says so from before the upload until it has been read back, whenever the writer may crash.
 
-import { buffer } from "node:stream/consumers";
 import { randomHex } from "../random-hex.js";
 import { Bucket } from "../s3/bucket.js";
 import { PATIENCE } from "../s3/request.js";
@@ -9,6 +8,7 @@ import { StoreError } from "../s3/store-error.js";
 import { parseS3Url } from "../s3/url.js";
 import { PIECES_FOLDER } from "./archive/piece-names.js";
 import type { PieceStore } from "./archive/piece-store.js";
+import { piecesUnder } from "./archive/pieces-in-bucket.js";
 import {
   type Access,
   type Chunks,
@@ -190,22 +190,6 @@ export class InBucket implements Destination {
       return false;
     }
   }
-}
-
-function piecesUnder(bucket: Bucket, folder: string, signal: AbortSignal | undefined): PieceStore {
-  return {
-    list: async (prefix) =>
-      (await bucket.list(folder + prefix, signal)).map((key) => key.slice(folder.length)),
-    read: (name) =>
-      buffer(bucket.read(folder + name, signal)).catch((error: unknown) => {
-        // No range fits an object that has lost all its bytes.
-        if (error instanceof StoreError && ["NoSuchKey", "404", "InvalidRange"].includes(error.code))
-          return null;
-        throw error;
-      }),
-    write: (name, bytes) => bucket.put(folder + name, bytes, signal),
-    delete: (name) => bucket.delete(folder + name, signal),
-  };
 }
 
 function differs(): StoreError {

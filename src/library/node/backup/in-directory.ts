@@ -1,10 +1,10 @@
 // Backups in a directory. One that is not verified yet has a name that ends in `.part`.
-import { mkdir, readdir, readFile, rm } from "node:fs/promises";
-import { dirname, join } from "node:path";
+
+import { mkdir, readdir, rm } from "node:fs/promises";
+import { join } from "node:path";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
-import { syncDirectory } from "../directory/file-names.js";
 import { PIECES_FOLDER } from "./archive/piece-names.js";
-import type { PieceStore } from "./archive/piece-store.js";
+import { piecesIn } from "./archive/pieces-in-folder.js";
 import { type Access, type Copy, type Destination, DIFFERS } from "./destination.js";
 import {
   chunksOf,
@@ -13,7 +13,6 @@ import {
   type IfTaken,
   isAbandonedPart,
   writeChecked,
-  writeUnique,
 } from "./local-files.js";
 import { parseBackupName } from "./names.js";
 
@@ -49,23 +48,4 @@ export function inDirectory(path: string, { signal }: Access): Destination {
     isAbandoned: ({ files }) => isAbandonedPart(join(path, files[0]!)),
     delete: ({ files }) => rm(join(path, files[0]!)),
   };
-}
-
-function piecesIn(folder: string): PieceStore {
-  return {
-    list: async (prefix) =>
-      ((await readdir(folder).catch(nullIfMissing)) ?? []).filter((name) => name.startsWith(prefix)),
-    read: (name) => readFile(join(folder, name)).catch(nullIfMissing),
-    async write(name, bytes) {
-      if ((await mkdir(folder, { recursive: true, mode: 0o700 })) !== undefined)
-        await syncDirectory(dirname(folder));
-      await writeUnique(join(folder, name), bytes);
-    },
-    delete: (name) => rm(join(folder, name), { force: true }),
-  };
-}
-
-function nullIfMissing(error: NodeJS.ErrnoException): null {
-  if (error.code === "ENOENT" || error.code === "ENOTDIR") return null;
-  throw error;
 }

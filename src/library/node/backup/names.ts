@@ -13,7 +13,7 @@ export interface NamedBackup {
   readonly name: string;
   /** In milliseconds since 1970. */
   readonly at: number;
-  /** The same for all scheduled backups of a cluster. The name of one by hand has none. */
+  /** The same for all scheduled backups of a cluster. One by hand has it in its name only in a folder. */
   readonly series: string | undefined;
   /** 0 for one that was saved by hand. */
   readonly replica: number;

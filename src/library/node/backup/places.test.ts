@@ -103,3 +103,24 @@ test("wrong settings are refused at once, without repeating a secret", () => {
     );
   }
 });
+
+test("a folder stands for its newest backup, unless it has those of several clusters", async () => {
+  const folder = scratchFolder();
+  const save = (series: string, content: string) =>
+    saveAt(folder, {
+      recipients: [],
+      make: (file) => writeFile(file, content),
+      seriesOf: async () => series,
+      warn: assert.fail,
+    });
+  const newest = () =>
+    withPlainFile(folder, { path: undefined, option: "", warn: assert.fail }, (file) =>
+      readFile(file, "utf8"),
+    );
+  await assert.rejects(newest(), /there is no backup under .* correct the path/);
+  await save("aaaaaaaa", "older");
+  await save("aaaaaaaa", "newer");
+  assert.equal(await newest(), "newer");
+  await save("bbbbbbbb", "empty");
+  await assert.rejects(newest(), /several clusters.*Name one backup/);
+});

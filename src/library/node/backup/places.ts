@@ -1,9 +1,11 @@
-// A single backup at a place that a user names: a file, an object, or a prefix. Those who write and read backups
-// always get a plain local file, which is temporary if the backup is elsewhere or encrypted.
+// A single backup at a place that a user names: a file, an object, a folder or a prefix. Those who write and read
+// backups always get a plain local file, which is temporary if the backup is elsewhere or encrypted.
+import { existsSync, statSync } from "node:fs";
 import { stat, writeFile } from "node:fs/promises";
-import { basename, dirname } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
+import { IDENTITY_NAME } from "../../wal/open-log.js";
 import { fileErrorIn, fileSentence } from "../directory/file-errors.js";
 import type { CredentialsProvider } from "../s3/credentials-option.js";
 import { StoreError } from "../s3/store-error.js";
@@ -39,26 +41,31 @@ export interface Saving<T> {
   readonly warn: Warn;
 }
 
-/** Whether this stands for the backups under it. A slash at its end says so without asking the store. */
+/** Whether it is a folder, and not the data directory of a replica. */
+function isFolder(path: string): boolean {
+  return existsSync(path) && statSync(path).isDirectory() && !existsSync(join(path, IDENTITY_NAME));
+}
+
+/** Whether this stands for the backups under it. A slash at the end of a URL says so without asking the store. */
 export async function isPrefix(
   place: string,
   warn: Warn,
   credentials?: CredentialsProvider,
 ): Promise<boolean> {
-  if (!isUrl(place)) return false;
+  if (!isUrl(place)) return isFolder(place);
   if (place.endsWith("/") || parseS3Url(place).key === "") return true;
   return (
     (await (await openDestination(place, { warn, credentials })).list().catch(failedAt(place))).length > 0
   );
 }
 
-/** Stores the file that `make` writes. Under a prefix, it is named after the time. */
+/** Stores the file that `make` writes. In a folder or under a prefix, it is named after the time. */
 export async function saveAt<T>(
   given: string,
   { recipients, make, seriesOf, warn }: Saving<T>,
 ): Promise<{ readonly place: string; readonly made: T }> {
-  if (!isUrl(given) && recipients.length === 0) return { place: given, made: await make(given) };
   const isNamed = !(await isPrefix(given, warn));
+  if (isNamed && !isUrl(given) && recipients.length === 0) return { place: given, made: await make(given) };
   const to = await openDestination(isNamed ? dirname(given) : given, { warn });
   const checkClock = async (): Promise<void> => {
     await to.list();
@@ -73,8 +80,10 @@ export async function saveAt<T>(
       return { place: to.placeOf(basename(given)), made };
     }
     const series = await seriesOf(file);
+    // A folder has no marks, so there the name says which cluster it is from.
+    const by = series === undefined || isUrl(given) ? undefined : { series, replica: 0 };
     for (let tried = 0; ; tried += 1) {
-      const name = backupName(at + 1000 * tried, recipients.length > 0);
+      const name = backupName(at + 1000 * tried, recipients.length > 0, by);
       try {
         await to.add(name, copyOf(file, recipients), series);
         return { place: to.placeOf(name), made };
@@ -85,16 +94,16 @@ export async function saveAt<T>(
   });
 }
 
-/** Calls `use` with the file, and the place that it is from: for a prefix, the newest backup under it. */
+/** Calls `use` with the file, and the place that it is from: for a folder or a prefix, its newest backup. */
 export async function withPlainFile<T>(
   given: string,
   reading: Reading,
   use: (file: string, place: string) => Promise<T>,
 ): Promise<T> {
-  if (!isUrl(given) && !(await isEncryptedFile(given))) return use(given, given);
   const place = (await isPrefix(given, reading.warn, reading.credentials))
     ? await newestUnder(given, reading)
     : given;
+  if (!isUrl(place) && !(await isEncryptedFile(place))) return use(place, place);
   return withTemporaryFile(async (file) => {
     await writeFile(file, plainChunksOf(place, reading), { mode: 0o600 }).catch(failedAt(place, file));
     return use(file, place).catch((error: unknown) => {
@@ -114,7 +123,7 @@ async function newestUnder(prefix: string, access: Access): Promise<string> {
   if (newest === undefined) {
     throw new BadBackup(
       listed.length === 0
-        ? `there is no backup under ${prefix}: correct the URL`
+        ? `there is no backup under ${prefix}: ${isUrl(prefix) ? "correct the URL" : "correct the path, or name the file if you have chosen its name"}`
         : `no backup under ${prefix} has been verified: wait for one, or name one to try it anyway`,
     );
   }

@@ -2,15 +2,13 @@
 // moment beyond a gap is refused, and never replaced by an earlier one; and if the archive has two histories for the
 // moment, the user chooses.
 
-import { assert } from "../../../base/assert.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
-import { positionAfter } from "../../replica/state/executed-log.js";
 import type { Mark } from "../../replica/state/timeline.js";
 import type { Chain } from "../backup/archive/chains.js";
 import { byProgress } from "../backup/archive/chains.js";
-import type { NamedPiece } from "../backup/archive/piece-names.js";
+import { type NamedPiece, seriesOf } from "../backup/archive/piece-names.js";
 import { SKEW_MS } from "../backup/names.js";
-import { type Archive, seriesOf, UnusablePiece } from "./archive.js";
+import { type Archive, UnusablePiece } from "./archive.js";
 import type { Moment } from "./moment.js";
 import { momentText, pointText } from "./moment.js";
 import type { LogPart, Route } from "./route.js";
@@ -128,15 +126,7 @@ async function agree(archive: Archive, { chain, slot }: Stop, other: Chain): Pro
   if (slot > other.end.slot && isLeftBehind) return false;
   const common = Math.min(slot, other.end.slot);
   if (common < Math.max(chain.start.slot, other.start.slot)) return seriesOf(other) === seriesOf(chain);
-  const [own, theirs] = [chain, other].map(({ pieces }) => pieces.find((piece) => piece.slot >= common));
-  assert(own !== undefined && theirs !== undefined, "both chains have the common slot");
-  return own === theirs || (await sumAt(archive, own, common)) === (await sumAt(archive, theirs, common));
-}
-
-async function sumAt(archive: Archive, piece: NamedPiece, slot: Slot): Promise<number> {
-  if (piece.slot === slot) return piece.sum;
-  const { start, entries } = await archive.read(piece);
-  return positionAfter(start, entries.slice(0, slot - start.slot)).sum;
+  return archive.agreeAt(common, [chain, other]);
 }
 
 /** Otherwise a gap in the archive of one cluster would silently select another. */
@@ -169,7 +159,7 @@ function checkNothingIsLater(archive: Archive, { chain, slot, time }: Stop): voi
   const isLater = (piece: NamedPiece): boolean =>
     seriesOf(piece) === seriesOf(chain) ? piece.slot > slot : piece.time > time;
   if (archive.pieces.some(isLater)) throw outOfReach(archive, { kind: "latest" });
-  const chained = new Set(archive.chains().map(({ backup }) => backup));
+  const chained = new Set([...archive.chains(), ...archive.unlisted].map(({ backup }) => backup));
   const newer = archive.backups.findLast(({ name, at }) => at > time && !chained.has(name));
   if (newer === undefined) return;
   throw new OutOfReach(
@@ -191,6 +181,10 @@ function outOfReach(archive: Archive, moment: Moment): OutOfReach {
   else if (archive.pieces.every((piece) => piece[key] > wanted)) cause = "the archive begins later";
   else if (moment.kind !== "latest" && archive.pieces.every((piece) => piece[key] < wanted))
     cause = "the archive has not come that far";
+  // The time in a name is rounded down, so it is a little before the backup's state.
+  const named = archive.backups.find(({ at }) => key === "time" && at === wanted);
+  if (named !== undefined)
+    cause += `; ${archive.placeOf(named.name)} has all up to then, and can be used as it is`;
   const nearest = [before, after].flatMap((point) => (point === undefined ? [] : `\n  ${pointText(point)}`));
   const wayOut =
     nearest.length === 0

@@ -90,7 +90,9 @@ export class DirectoryLog {
   caveatFor(moment: Moment): string | null {
     if (moment.kind === "time")
       return "this log has the times at which commits were proposed, so the result may have one that was still in flight at that time";
-    if (moment.kind === "slot" || this.#log.acceptedUpTo === this.upTo) return null;
+    if (moment.kind === "slot") return null;
+    if (this.#log.hasLostVotes) return `the log is damaged or being written after slot ${this.upTo}`;
+    if (this.#log.acceptedUpTo === this.upTo) return null;
     return `slots ${this.upTo + 1}-${this.#log.acceptedUpTo} are left out, because this replica does not know whether they were committed`;
   }
 

@@ -97,7 +97,10 @@ async function load<C, R, Q, A>(
   return meta;
 }
 
-async function* stateOf<C, R, Q, A>(machine: StateMachine<C, R, Q, A>, protocolVersion: number): Chunks {
+export async function* stateOf<C, R, Q, A>(
+  machine: StateMachine<C, R, Q, A>,
+  protocolVersion: number,
+): Chunks {
   if (machine.durable !== undefined) yield* machine.snapshot(protocolVersion);
   else yield* machine.snapshotInSteps?.(protocolVersion) ?? machine.snapshot();
 }

@@ -1,7 +1,7 @@
 // Writes a backup of an earlier moment:
 //   1. `withRoute`    finds a backup and the log after it, in an archive or in a data directory
 //   2. `replayRoute`  executes that log on a machine in a temporary folder
-//   3. `save`         writes the machine's state to the new file, which gets its name when it is verified
+//   3. `saveState`    writes the machine's state to the new file, which gets its name when it is verified
 
 import { existsSync } from "node:fs";
 import { access, constants, mkdir } from "node:fs/promises";
@@ -30,6 +30,7 @@ import type { Replayed } from "./replaying.js";
 import { replayRoute } from "./replaying.js";
 import type { Route } from "./route.js";
 import { OutOfReach } from "./route.js";
+import { scopeOf } from "./scope.js";
 import type { Source } from "./source.js";
 import { candidatesOf, openArchive, withBackupAt } from "./source.js";
 
@@ -107,7 +108,7 @@ async function withRoute<T>(
     });
   }
   assert(from !== null, "a source has backups or a data directory");
-  const archive = await openArchive(from, reading);
+  const archive = await openArchive(from, reading, scopeOf(moment));
   if (archive === null || archive.pieces.length === 0) throw noArchive(from, dataDirOption);
   return withArchiveRoute(archive, moment, use);
 }
@@ -136,18 +137,19 @@ async function replayIn(
       onProgress("replaying", (applied - start.slot) / (slot - start.slot)),
     );
     onProgress("saving", 1);
-    await save(rewinding.to, folder, slot, replayed, form);
+    await saveState(rewinding.to, folder, slot, replayed, form);
     return { slot, time, backup: route.backup, checkedUpTo: replayed.checkedUpTo };
   } finally {
     await machine.durable?.close();
   }
 }
 
-async function save(
+/** `folder` is for a temporary copy. */
+export async function saveState(
   to: string,
   folder: string,
   slot: Slot,
-  { meta, state }: Replayed,
+  { meta, state }: Pick<Replayed, "meta" | "state">,
   { file }: StateForm,
 ): Promise<void> {
   const files = await SnapshotFiles.open(NodeDisk.in(folder));

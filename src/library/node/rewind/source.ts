@@ -1,7 +1,6 @@
 // What a user names to rewind from: a place with backups, one backup or piece there, or a data directory.
 
 import { existsSync } from "node:fs";
-import { stat } from "node:fs/promises";
 import { basename, dirname, join, resolve } from "node:path";
 import { Readable } from "node:stream";
 import { buffer } from "node:stream/consumers";
@@ -17,6 +16,7 @@ import { Archive } from "./archive.js";
 import type { BackupStream } from "./backup-stream.js";
 import { withBackupStream } from "./backup-stream.js";
 import type { Candidate } from "./directory-log.js";
+import type { Scope } from "./scope.js";
 
 export interface Source {
   /** The backups; null if the user has only named a data directory. */
@@ -34,21 +34,23 @@ export function sourceOf(from: string, dataDir: string | undefined, reading: Rea
   return isDataDir ? { from: null, dataDir: dataDir ?? from, reading } : { from, dataDir, reading };
 }
 
-/** Null if `from` is a backup whose name the user has chosen. */
-export async function openArchive(from: string, reading: Reading): Promise<Archive | null> {
+/** Null if `from` is a backup whose name the user has chosen. Without a `scope`, it lists no pieces. */
+export async function openArchive(
+  from: string,
+  reading: Reading,
+  scope: Scope | null = null,
+): Promise<Archive | null> {
   const name = basename(from);
   const open = async (folder: string, only?: string): Promise<Archive> =>
     Archive.open(
       await openDestination(folder, reading),
       (bytes, place) => buffer(decryptedWith(reading, Readable.from([bytes]), place)),
+      scope,
       only,
     );
   if (parsePieceName(name) !== null) return open(dirname(dirname(isUrl(from) ? from : resolve(from))), name);
   if (parseBackupName(name) !== null) return open(dirname(from), name);
-  const isFolder = isUrl(from)
-    ? await isPrefix(from, reading.warn, reading.credentials)
-    : (await stat(from)).isDirectory();
-  if (!isFolder) return null;
+  if (!(await isPrefix(from, reading.warn, reading.credentials))) return null;
   const archive = await open(from);
   // The user may have named the folder of the pieces.
   return name === PIECES_FOLDER && archive.backups.length === 0 ? open(dirname(from)) : archive;

@@ -3,8 +3,8 @@
 import type { Mark } from "../../replica/state/timeline.js";
 import type { Chain } from "../backup/archive/chains.js";
 import { byProgress } from "../backup/archive/chains.js";
-import { type Archive, seriesOf } from "./archive.js";
-import type { LogPart } from "./route.js";
+import { seriesOf } from "../backup/archive/piece-names.js";
+import type { Archive } from "./archive.js";
 
 /** Every slot from `start` to `end` can be reached. */
 export interface Span {
@@ -31,21 +31,4 @@ export function spansOf(archive: Archive): Span[] {
     }
   }
   return spans;
-}
-
-/** The pieces of a span that may have entries between these times, without the slots that an earlier one has. */
-export async function* partsBetween(
-  archive: Archive,
-  span: Span,
-  since: number,
-  until: number,
-): AsyncGenerator<LogPart> {
-  let after = 0;
-  for (const chain of span.chains.filter(({ start }) => start.time <= until)) {
-    after = Math.max(after, chain.pieces.findLast(({ time }) => time < since)?.slot ?? 0);
-    const upTo = (chain.pieces.find(({ time }) => time > until) ?? chain.end).slot;
-    for await (const { entries, digests } of archive.piecesOf(chain, after, upTo))
-      yield { entries: entries.filter(({ slot }) => slot > after), digests };
-    after = Math.max(after, upTo);
-  }
 }

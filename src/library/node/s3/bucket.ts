@@ -16,8 +16,8 @@ import { textsOf } from "./xml.js";
 /** S3 takes up to 10,000 parts of at least 5 MiB. */
 export const PART_BYTES: number = 8 << 20;
 const HASH_STEP_BYTES = 256 << 10;
-/** With 1,000 keys each. */
-const MAX_PAGES = 1000;
+/** With 1,000 keys each. One chain of an archive fills them in 115 days, if it gets a piece every second. */
+const MAX_PAGES = 10_000;
 /** Cancelling an upload must not hold up a member that stops. */
 const CANCEL_MS = 2000;
 
@@ -60,11 +60,20 @@ export class Bucket {
   /** The keys that begin with `prefix` and have no further slash. */
   async list(prefix: string, signal?: AbortSignal): Promise<string[]> {
     const keys: string[] = [];
+    for await (const page of this.pages(prefix, "", signal)) keys.push(...page);
+    return keys;
+  }
+
+  /** The same keys, in order, without those up to `after`. Each page is fetched only when it is needed. */
+  async *pages(prefix: string, after: string, signal?: AbortSignal): AsyncGenerator<string[]> {
     const query: Record<string, string> = { "list-type": "2", prefix, delimiter: "/" };
+    if (after !== "") query["start-after"] = after;
     for (let page = 0; page < MAX_PAGES; page += 1) {
       const xml = (await this.#call("GET", "", { query, signal })).text();
-      keys.push(...textsOf(xml, "Key"));
-      if (required(xml, "IsTruncated") !== "true") return keys;
+      // A store may ignore `start-after`.
+      yield textsOf(xml, "Key").filter((key) => key > after);
+      if (required(xml, "IsTruncated") !== "true") return;
+      delete query["start-after"];
       query["continuation-token"] = required(xml, "NextContinuationToken");
     }
     throw new StoreError(`the list of objects has more than ${MAX_PAGES} pages; use another prefix`);

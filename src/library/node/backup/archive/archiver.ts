@@ -20,7 +20,7 @@ import type { ArchivePlace } from "./chain-writer.js";
 import { ChainWriter } from "./chain-writer.js";
 
 const PIECE_BYTES = 8 << 20;
-/** After this many intervals, an idle cluster writes an empty piece, and the chain is looked up again. */
+/** After this many intervals, an idle cluster writes an empty piece, and a part of the chain is checked. */
 const CHECK_INTERVALS = 12;
 /** After this many intervals and `GRACE_MS` without progress, the alarm is raised and another member may try. */
 const OVERDUE_INTERVALS = 3;
@@ -210,7 +210,7 @@ export class Archiver {
     const place = await open(this.#stopping.signal);
     const backup = this.#newBackup;
     const isBeforeNewChain = backup !== null && backup.name === place.backups.at(-1)?.name;
-    this.#writer = await ChainWriter.resume(place, log, this.#writer?.end, catchUp, { isBeforeNewChain });
+    this.#writer = await ChainWriter.resume(place, log, this.#writer, catchUp, { isBeforeNewChain });
     this.#connectedAt = clock.now();
     if (isBeforeNewChain) await this.#beginChain(place, backup);
     this.#newBackup = null;

@@ -24,7 +24,7 @@ test("behind several backups without a chain, an old one is continued only up to
   const log = { hasPassed: async () => true } as unknown as ExecutedLog;
   const begun = await ChainWriter.begin(place, log, backups[0]!.name, { slot: 1, sum: 1, time: 1000 });
   const resume = (isBeforeNewChain: boolean) =>
-    ChainWriter.resume(place, log, undefined, async () => {}, { isBeforeNewChain });
+    ChainWriter.resume(place, log, null, async () => {}, { isBeforeNewChain });
   assert.equal((await resume(true))?.end.name, begun.end.name);
   assert.equal(await resume(false), null);
 });

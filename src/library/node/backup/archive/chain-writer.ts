@@ -8,11 +8,11 @@ import type { Mark } from "../../../replica/state/timeline.js";
 import { DIFFERS } from "../destination.js";
 import type { NamedBackup } from "../names.js";
 import { isEncryptedName } from "../names.js";
-import { byProgress, chainsOf } from "./chains.js";
+import { byProgress, type Chain, chainsOf } from "./chains.js";
 import type { Piece } from "./piece-format.js";
 import { encodePiece } from "./piece-format.js";
 import type { NamedPiece } from "./piece-names.js";
-import { chainPrefix, namedPiece, piecesNamed } from "./piece-names.js";
+import { namedPiece, piecesNamed } from "./piece-names.js";
 import type { PieceStore } from "./piece-store.js";
 import { readIntactPiece } from "./piece-store.js";
 
@@ -20,6 +20,8 @@ import { readIntactPiece } from "./piece-store.js";
 const SEARCHED_BACKUPS = 2;
 /** An older chain may be deleted next, so it is only continued up to a new one, to leave no gap. */
 const SEARCHED_BEFORE_NEW_CHAIN = 8;
+/** A writer looks for so many of its pieces at a time, which one page of a listing has. */
+const CHECKED_PIECES = 500;
 
 /** Where a cluster's chains are, as of the moment when it was opened. */
 export interface ArchivePlace {
@@ -35,15 +37,21 @@ export interface ArchivePlace {
 }
 
 export class ChainWriter {
-  readonly #place: ArchivePlace;
+  /** It is opened again for each check. */
+  #place: ArchivePlace;
   readonly #log: ExecutedLog;
+  /** The names of the chain's pieces, in order. */
+  readonly #names: string[];
+  /** The next check begins at this one of them. */
+  #checkFrom = 0;
   /** The last piece that is known to be stored intact. */
   end: NamedPiece;
 
-  private constructor(place: ArchivePlace, log: ExecutedLog, end: NamedPiece) {
+  private constructor(place: ArchivePlace, log: ExecutedLog, pieces: readonly NamedPiece[]) {
     this.#place = place;
     this.#log = log;
-    this.end = end;
+    this.#names = pieces.map(({ name }) => name);
+    this.end = pieces.at(-1)!;
   }
 
   /** Begins the chain of a backup, whose state is that at `start`. */
@@ -54,29 +62,40 @@ export class ChainWriter {
     start: Mark,
   ): Promise<ChainWriter> {
     const piece = { start, parent: 0, time: start.time, undatedUpTo: 0, entries: [], digests: [] };
-    return new ChainWriter(place, log, await store(place, backup, piece, true));
+    return new ChainWriter(place, log, [await store(place, backup, piece, true)]);
   }
 
   /**
-   * Continues the newest chain, after `own` if that piece is still its end. Null if there is none that this log
-   * continues. `catchUp` makes the log include whatever other members have archived.
+   * Continues the newest chain, with `own` if that is its writer and lacks nothing. Null if there is none that this
+   * log continues. `catchUp` makes the log include whatever other members have archived.
    */
   static async resume(
     place: ArchivePlace,
     log: ExecutedLog,
-    own: NamedPiece | undefined,
+    own: ChainWriter | null,
     catchUp: () => Promise<void>,
     { isBeforeNewChain }: { readonly isBeforeNewChain: boolean },
   ): Promise<ChainWriter | null> {
     const searched = isBeforeNewChain ? SEARCHED_BEFORE_NEW_CHAIN : SEARCHED_BACKUPS;
     for (const { name } of place.backups.slice(-searched).reverse()) {
       if (isEncryptedName(name) !== place.isEncrypted) return null;
-      const end = await intactEnd(place.pieces, name, own);
-      if (end === undefined) continue;
+      if (own?.end.backup === name && (await own.#checkSome(place)))
+        return (await log.hasPassed(own.end)) ? own : null;
+      const chain = await intactChain(place.pieces, name, own?.end);
+      if (chain === undefined) continue;
       await catchUp();
-      return (await log.hasPassed(end)) ? new ChainWriter(place, log, end) : null;
+      return (await log.hasPassed(chain.end)) ? new ChainWriter(place, log, chain.pieces) : null;
     }
     return null;
+  }
+
+  /** Whether its end is intact, and some more pieces are still there. Successive calls go round the whole chain. */
+  async #checkSome(place: ArchivePlace): Promise<boolean> {
+    const upTo = this.#checkFrom + CHECKED_PIECES;
+    const names = this.#names.slice(this.#checkFrom, upTo);
+    this.#checkFrom = upTo < this.#names.length ? upTo : 0;
+    this.#place = place;
+    return (await place.pieces.hasAll(names)) && (await readIntactPiece(place.pieces, this.end)) !== null;
   }
 
   /**
@@ -102,22 +121,19 @@ export class ChainWriter {
       digests: log.digestsBetween(start.slot, last),
     };
     this.end = await store(this.#place, start.backup, piece, false);
+    this.#names.push(this.end.name);
     return true;
   }
 }
 
 /** The writer of the last piece may have crashed before it had read that back. */
-async function intactEnd(
-  store: PieceStore,
-  backup: string,
-  own?: NamedPiece,
-): Promise<NamedPiece | undefined> {
-  let pieces = piecesNamed(await store.list(chainPrefix(backup)));
+async function intactChain(store: PieceStore, backup: string, own?: NamedPiece): Promise<Chain | undefined> {
+  let pieces = piecesNamed(await store.list([backup]));
   for (;;) {
-    const ends = chainsOf(pieces).map(({ end }) => end);
-    const end = ends.find(({ name }) => name === own?.name) ?? ends.sort(byProgress).at(-1);
-    if (end === undefined || (await readIntactPiece(store, end)) !== null) return end;
-    pieces = pieces.filter((piece) => piece !== end);
+    const chains = chainsOf(pieces).sort((a, b) => byProgress(a.end, b.end));
+    const chain = chains.find(({ end }) => end.name === own?.name) ?? chains.at(-1);
+    if (chain === undefined || (await readIntactPiece(store, chain.end)) !== null) return chain;
+    pieces = pieces.filter((piece) => piece !== chain.end);
   }
 }
 

@@ -1,6 +1,6 @@
 // Which pieces go, in a real folder.
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { scratchFolder } from "../../../../../test/support/scratch-folder.js";
@@ -28,5 +28,5 @@ test("only the chains of this cluster's expired backups go, and not that of a re
     await add(4, "aaaaaaaa", ".keep"),
   ];
   await deleteOrphanedPieces(place, wholeSeries("aaaaaaaa"), 5000);
-  assert.deepEqual((await place.pieces.list("")).sort(), staying);
+  assert.deepEqual(readdirSync(join(folder, "log")).sort(), staying);
 });

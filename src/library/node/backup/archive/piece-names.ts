@@ -3,7 +3,7 @@
 
 import type { Slot } from "../../../../paxos/terms/ballot.js";
 import type { Mark } from "../../../replica/state/timeline.js";
-import { isEncryptedName } from "../names.js";
+import { isEncryptedName, parseBackupName } from "../names.js";
 
 /** The folder of the pieces, beside the backups. */
 export const PIECES_FOLDER = "log";
@@ -32,6 +32,10 @@ export interface NamedPiece extends PieceFacts {
 /** What the names of all pieces of a backup begin with. */
 export function chainPrefix(backup: string): string {
   return backup.slice(0, backup.indexOf(".") + 1);
+}
+
+export function seriesOf({ backup }: { readonly backup: string }): string | undefined {
+  return parseBackupName(backup)?.series;
 }
 
 export function namedPiece(facts: PieceFacts): NamedPiece {
