@@ -83,8 +83,11 @@ const OF_SCHEMA = ["CREATE", "DROP", "ALTER", "VACUUM"];
 /** Others, above all pragmas, do a part of their work when they are compiled. */
 const CACHED = [...OF_ROWS, "SELECT", "VALUES", "BEGIN", "COMMIT", "ROLLBACK"];
 const QUOTED_TEXT = "should this be a string literal in single-quotes?";
-/** Some versions of `.dump` write this after `PRAGMA writable_schema`. SQLite makes the table when it needs it. */
-const OF_DUMPS = "CREATE TABLE IF NOT EXISTS SQLITE_SEQUENCE";
+/**
+ * What `.dump` of sqlite3 may write, and has no effect here. SQLite makes `sqlite_sequence` when it needs it, and this
+ * build keeps only the statistics in `sqlite_stat1`.
+ */
+const OF_DUMPS = /^(?:CREATE TABLE IF NOT EXISTS SQLITE_SEQUENCE$|INSERT INTO "?SQLITE_STAT[234]"? VALUES )/;
 
 export class Connection {
   readonly file: DatabaseFile;
@@ -177,7 +180,7 @@ export class Connection {
   perform(sql: string, conditions: Conditions, execution: Execution): boolean {
     return this.#withQuotesOfSchema(sql, conditions, () => {
       const cached = this.#cache.get(sql);
-      if (cached === undefined && headOf(sql, 6) === OF_DUMPS) return false;
+      if (cached === undefined && OF_DUMPS.test(headOf(sql, 6))) return false;
       const compiled = cached ?? this.#compile(sql, conditions);
       const outcome = orError(() => this.#run(compiled, sql, conditions, execution));
       compiled.prepared.reset();
