@@ -108,6 +108,7 @@ export const LAYOUT: Layout = {
   packages: {
     "@node-rs/crc32": "src/cli",
     commander: "src/cli",
+    "csv-parse": "src/cli",
     "ffi-rs": "src/cli",
     pino: "src/cli",
     "pino-pretty": "src/cli",

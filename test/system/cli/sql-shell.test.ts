@@ -1,9 +1,12 @@
 // `synod sql` with arguments, with scripts, on a backup, and at a terminal.
+
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { after, before, test } from "node:test";
+import { openDatabase } from "../../../src/database/index.js";
 import { PROGRAM } from "../../support/checkout.js";
+import { freePort } from "../../support/free-port.js";
 import { start, startSynod, stopAll } from "../../support/process.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { loneSqlServer, SQL_ENV, sql, WITH_TOKEN } from "../../support/sql-server.js";
@@ -37,6 +40,31 @@ test("each format keeps the values, and only CSV in a pipe has control character
     `INSERT INTO "a b" ("n", "n:1", "t", "b", "e", "z") VALUES (9007199254740993, 2.0, CAST(X'e88cb62c221bc29b' AS TEXT), X'00ff', '', NULL);`,
   ]);
   await assert.rejects(sql([url, 'SELECT * FROM "\u001b[2J"']), /no such table: \\u001b\[2J/);
+});
+
+test("results that fit no answer are printed whole, in order, and leave the connection as it was", async (t) => {
+  const database = openDatabase({ dataDir: scratchFolder() });
+  t.after(() => database.close());
+  await database.ready();
+  const address = `127.0.0.1:${await freePort()}`;
+  const port = await database.listen({ address, authToken: SQL_ENV.SYNOD_TOKEN, maxAnswerBytes: 100_000 });
+  const numbers = Array.from({ length: 12_000 }, (_, i) => 12_000 - i);
+  const counting = "WITH r(n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM r LIMIT 12000)";
+  const query = `${counting} SELECT n, '0' || n AS n FROM r ORDER BY 1 DESC`;
+  const objects = numbers.map((n) => ({ n, "n:1": `0${n}` }));
+  assert.deepEqual(JSON.parse(await sql([url, "--json", `${query} -- a comment`])), objects);
+  const script = `CREATE TABLE big (n); ${counting} INSERT INTO big SELECT n FROM r;
+    PRAGMA query_only = ON; ${query} LIMIT 11000;
+    SELECT last_insert_rowid() AS id, (SELECT count(*) FROM temp.sqlite_schema) AS spools, * FROM pragma_query_only;
+    SELECT n FROM big WHERE 0 LIMIT -1;`;
+  assert.deepEqual((await sql([port.url, "--csv", script])).trim().split("\n"), [
+    "n,n",
+    ...numbers.slice(0, 11_000).map((n) => `${n},0${n}`),
+    "id,spools,query_only",
+    "12000,0,1",
+    "n",
+  ]);
+  await assert.rejects(sql([url, "--csv", "SELECT * FROM;"]), /near ";": syntax error/);
 });
 
 test("a script stops at an error, at its end or on a signal, and its transaction is rolled back", async () => {
@@ -113,6 +141,9 @@ test("a person at the prompt keeps no writer waiting, can interrupt, and has a h
   );
   await type("CREATE TABLE copy AS SELECT * FROM typo;\rDROP TABLE typed;\r", /discarded.*sql> /s);
   await type("BEGIN; DELETE FROM typed;\r", /transaction> /);
+  const csv = join(scratchFolder(), "typed.csv");
+  writeFileSync(csv, "n\n9\n");
+  await type(`.import ${csv} typed\r`, /\n.*transaction> /s);
   await type("\x03", /discarded.*sql> /s);
   await type(`PRAGMA foreign_keys = OFF; SELECT 1; INSERT INTO typed ${ENDLESS};\r`, /\(1 row\)/);
   await type("\x03", /OUTCOME_UNKNOWN: interrupted.*sql> /s);

@@ -41,6 +41,14 @@ const AWKWARD = `
   CREATE TABLE search_content AS SELECT name FROM parent;
   CREATE VIRTUAL TABLE search USING fts5(name, content = 'search_content');
   INSERT INTO search (search) VALUES ('rebuild');
+  CREATE TABLE posts (id INTEGER PRIMARY KEY, title, body CHECK (body <> 'draft'));
+  PRAGMA ignore_check_constraints = ON;
+  INSERT INTO posts VALUES (3, 'plan', replace(hex(zeroblob(128)), '00', 'word ')),
+    (5, 'plan', 'draft'), (7, 'plan', 'paid');
+  PRAGMA ignore_check_constraints = OFF;
+  CREATE VIRTUAL TABLE public USING fts5(title, body, content = posts, content_rowid = id);
+  INSERT INTO public (rowid, title, body) SELECT id, title, nullif(body, 'paid') FROM posts WHERE body <> 'draft';
+  CREATE VIRTUAL TABLE public_terms USING fts5vocab(public, instance);
   CREATE VIRTUAL TABLE boxes USING rtree(id, low, high, +label);
   INSERT INTO boxes SELECT id, id / 3.0, id, name FROM parent;
   CREATE TRIGGER added AFTER INSERT ON parent BEGIN INSERT INTO child (parent) VALUES (new.id); END;
@@ -56,9 +64,15 @@ const QUERIES = [
   ...["child", "parent", "descending", "words", "boxes", "search('name')"].map(
     (table) => `_rowid_ AS r, * FROM ${table} ORDER BY 1`,
   ),
-  ...["keyed", "terms", "names", "words_config", "sqlite_sequence", "pragma_user_version"].map(
-    (table) => `* FROM ${table}`,
-  ),
+  ...[
+    "keyed",
+    "terms",
+    "public_terms",
+    "names",
+    "words_config",
+    "sqlite_sequence",
+    "pragma_user_version",
+  ].map((table) => `* FROM ${table}`),
   `*, hex("select") FROM "a ""b"";"`,
 ];
 
@@ -81,11 +95,19 @@ test("a dump gives the same database in native SQLite and in Synod, also if no t
 
   const url = await loneSqlServer("--idle-transaction-timeout", "1m");
   await assert.rejects(sql([url], dump.slice(0, dump.indexOf("CREATE TABLE keyed"))), /COMMIT is missing/);
-  await sql([url], dump);
+  // An sqlite3 with STAT4 writes such rows.
+  await sql([url], `${dump}INSERT INTO sqlite_stat4 VALUES('keyed','keyed','1','0','0',X'020f61');`);
   assert.deepEqual(contentAfter(await sql([url, ".dump"]), ":memory:"), expected);
   assert.match(
     await sql([url, ".tables\n.schema CHILD"]),
     /\nterms\nwords\nCREATE TABLE child.*\nCREATE INDEX by_parent/,
+  );
+  await assert.rejects(
+    sql([
+      url,
+      "DELETE FROM posts; CREATE VIRTUAL TABLE lean USING fts5(title, content=posts, columnsize=0);\n.dump public lean",
+    ]),
+    /status 0: Warning: public has indexed rows whose text is gone \(2\).*\nWarning: lean does not record/,
   );
   await assert.rejects(
     sql([url, "CREATE VIRTUAL TABLE bare USING fts5(a, content='');\n.dump"]),

@@ -1,4 +1,4 @@
-// Reads Hrana's answers to the shell, whose every pipeline is a batch and `get_autocommit`.
+// Reads Hrana's answers to the shell, whose every pipeline begins with a batch and `get_autocommit`.
 
 import { readValue } from "../../../sql/hrana/requests.js";
 import type { HttpAnswer } from "../../../sql/hrana/service.js";
@@ -31,6 +31,8 @@ export interface Answer extends Ran {
   readonly baton: string | null;
   readonly baseUrl: string | null;
   readonly isAutocommit: boolean;
+  /** The names of the columns, if the pipeline has ended with `describe`. */
+  readonly described: readonly string[] | ShellError | undefined;
 }
 
 interface ErrorJson {
@@ -43,10 +45,15 @@ interface BatchJson {
   step_errors: (ErrorJson | null)[];
 }
 
+interface LastJson {
+  error?: ErrorJson;
+  response?: { result?: { cols: { name: string }[] } };
+}
+
 interface PipelineJson {
   baton: string | null;
   base_url: string | null;
-  results: [{ response: { result: BatchJson } }, { response: { is_autocommit: boolean } }];
+  results: [{ response: { result: BatchJson } }, { response: { is_autocommit: boolean } }, LastJson?];
 }
 
 /** Returns an error if the database has refused the request. Throws if it is unknown what has become of it. */
@@ -63,13 +70,16 @@ export function readAnswer({ status, body }: HttpAnswer): Answer | ShellError {
   throw new Error(`HTTP status ${status}`);
 }
 
-function readPipeline({ baton, base_url, results: [batch, state] }: PipelineJson): Answer {
+function readPipeline({ baton, base_url, results: [batch, state, last] }: PipelineJson): Answer {
   const { step_results, step_errors } = batch.response.result;
   const error = step_errors.find((one) => one !== null);
   return {
     baton,
     baseUrl: base_url,
     isAutocommit: state.response.is_autocommit,
+    described: last?.error
+      ? new ShellError(last.error.message, last.error.code)
+      : last?.response?.result?.cols.map(({ name }) => name),
     error: error === undefined ? null : new ShellError(error.message, error.code),
     results: step_results
       .filter((result) => result !== null)

@@ -12,8 +12,12 @@ export interface Statement {
   readonly sql: string;
   /** Values for its parameters. Other types have exact literals. */
   readonly floats?: readonly number[];
+  /** It changes only this connection, as a write to a temporary table does. */
+  readonly isLocal?: boolean;
 }
 
+/** How often a connection that `needsPings` gets one. */
+export const PING_MS = 10_000;
 const CLOSE_MS = 2000;
 
 export class Connection {
@@ -56,6 +60,17 @@ export class Connection {
     if (answer instanceof ShellError) return { results: [], error: await this.#giveUp(answer) };
     this.#adopt(answer, statements[0]?.sql ?? "");
     return answer;
+  }
+
+  /** Compiles the statement without running it. Throws a `ShellError`. */
+  async columnsOf(sql: string, signal: AbortSignal): Promise<readonly string[]> {
+    const answer = await this.#send([], [{ type: "describe", sql }], signal).catch((error: unknown) =>
+      this.#withoutAnswer([], error, signal),
+    );
+    if (answer instanceof ShellError) throw await this.#giveUp(answer);
+    this.#adopt(answer, "");
+    if (answer.described instanceof ShellError) throw answer.described;
+    return answer.described ?? [];
   }
 
   /** Rolls back an open transaction, and drops temporary objects. It can be used again afterwards. */
@@ -104,7 +119,7 @@ export class Connection {
   #withoutAnswer(statements: readonly Statement[], error: unknown, signal: AbortSignal): ShellError {
     if (error instanceof NotSent) return new ShellError(signal.aborted ? "interrupted" : error.message);
     const text = signal.aborted ? "interrupted" : `no answer from the database (${messageOf(error)})`;
-    if (!statements.some(({ sql }) => this.#mayCommit(sql))) return new ShellError(text);
+    if (!statements.some(({ sql, isLocal }) => !isLocal && this.#mayCommit(sql))) return new ShellError(text);
     return new ShellError(
       `${text}; it may have been committed, or may still be, so it is safe to repeat only with a unique key`,
       "OUTCOME_UNKNOWN",

@@ -1,7 +1,9 @@
 // The shell's commands that are not SQL. A new one is an entry of `COMMANDS`.
+
 import { unquoted } from "../../../database/engine/sql-text.js";
 import { printableLine } from "../printable.js";
 import { ShellError } from "./answers.js";
+import type { ImportHost } from "./csv/import.js";
 import { dumpOf } from "./dump.js";
 import { asCsv, asInserts, asJson, asTable, type Format } from "./formats.js";
 import { terminated } from "./literals.js";
@@ -9,7 +11,7 @@ import { schemaOf } from "./schema.js";
 import type { Read } from "./table-rows.js";
 
 /** What a command can do with the shell. */
-export interface CommandHost {
+export interface CommandHost extends ImportHost {
   readonly read: Read;
   print(lines: Iterable<string>): Promise<void>;
   inSnapshot(work: () => Promise<void>): Promise<void>;
@@ -22,11 +24,16 @@ interface DotCommand {
   /** Empty if it takes no arguments. */
   readonly usage: string;
   readonly description: string;
+  readonly writes?: true;
   run(host: CommandHost, args: readonly string[]): Promise<void> | void;
 }
 
 const FORMATS = new Map(Object.entries({ table: asTable, json: asJson, csv: asCsv }));
 const WORD = /(?:"[^"]*")+|(?:'[^']*')+|\S+/g;
+
+function warn(text: string): void {
+  console.error(`Warning: ${printableLine(text)}`);
+}
 
 const COMMANDS: readonly DotCommand[] = [
   {
@@ -51,8 +58,15 @@ const COMMANDS: readonly DotCommand[] = [
     description: "prints the schema and the rows as SQL, from one snapshot",
     run: ({ read, print, inSnapshot }, names) =>
       inSnapshot(async () => {
-        for await (const statements of dumpOf(read, names)) await print(statements);
+        for await (const statements of dumpOf(read, names, warn)) await print(statements);
       }),
+  },
+  {
+    name: ".import",
+    usage: "FILE TABLE",
+    description: "adds the rows of a CSV file, all or none; by itself, it lists its options",
+    writes: true,
+    run: async (host, args) => (await import("./csv/import.js")).importCsv(host, args),
   },
   {
     name: ".mode",
@@ -83,6 +97,10 @@ const COMMANDS: readonly DotCommand[] = [
 export const DOT_COMMANDS_HELP: string = COMMANDS.map(
   ({ name, usage, description }) => `  ${`${name} ${usage}`.padEnd(20)}${description}`,
 ).join("\n");
+
+export function isWritingCommand(line: string): boolean {
+  return COMMANDS.some(({ name, writes }) => writes && name === line.match(WORD)![0]);
+}
 
 /** Throws a `ShellError`. */
 export async function runDotCommand(host: CommandHost, line: string): Promise<void> {

@@ -1,10 +1,12 @@
 // `.dump`: SQL that makes the same database again. It writes neither to `sqlite_schema` nor to the tables behind a
 // virtual one, which Synod refuses. Rule: a dump that is cut short has no COMMIT, and so loads nothing.
+
 import { quoted } from "../../../sql/text/quoted.js";
 import { ShellError } from "./answers.js";
+import { searchIndexOf } from "./dump-search-index.js";
 import { insertInto } from "./formats.js";
 import { literal, terminated } from "./literals.js";
-import { type SchemaObject, schemaOf } from "./schema.js";
+import { hasTable, type SchemaObject, schemaOf } from "./schema.js";
 import { pagesOf, type Read, type TableShape } from "./table-rows.js";
 
 /** Other virtual tables only show what is stored elsewhere. */
@@ -13,12 +15,17 @@ const ROWID_NAMES = ["rowid", "_rowid_", "oid"];
 const INSERT_LENGTH = 64 << 10;
 
 /** Yields statements, some at a time. All calls of `read` must see one snapshot. */
-export async function* dumpOf(read: Read, names: readonly string[]): AsyncIterable<string[]> {
+export async function* dumpOf(
+  read: Read,
+  names: readonly string[],
+  warn: (text: string) => void,
+): AsyncIterable<string[]> {
   const objects = await schemaOf(read, names);
   const contentless = objects.find(({ content }) => content === "");
   if (contentless !== undefined) throw cannotDump(contentless.name, "it does not store its text");
   const tables = objects.filter(({ type }) => type === "table");
-  yield ["PRAGMA foreign_keys = OFF;", "BEGIN;"];
+  // The rows may have been written without these checks.
+  yield ["PRAGMA foreign_keys = OFF;", "PRAGMA ignore_check_constraints = ON;", "BEGIN;"];
   for (const table of tables) {
     yield [terminated(table.sql)];
     if (table.module === "fts5") yield await searchSettingsOf(read, table.name);
@@ -31,11 +38,10 @@ export async function* dumpOf(read: Read, names: readonly string[]): AsyncIterab
   yield await sequencesOf(read, tables);
   // Triggers come after the rows, so that they do not fire.
   yield objects.filter(({ type }) => type !== "table").map(({ sql }) => terminated(sql));
-  yield tables
-    .filter(({ content }) => content !== null)
-    .map(({ name }) => `${insertInto(name, [name])} ('rebuild');`);
+  for (const table of tables.filter(({ content }) => content !== null))
+    yield* searchIndexOf(read, table.name, warn);
   if (names.length === 0) yield await fileSettingsOf(read);
-  yield ["COMMIT;", "PRAGMA foreign_keys = ON;"];
+  yield ["COMMIT;", "PRAGMA ignore_check_constraints = OFF;", "PRAGMA foreign_keys = ON;"];
 }
 
 /** Rows load several times faster if they share a statement. */
@@ -102,10 +108,6 @@ async function fileSettingsOf(read: Read): Promise<string[]> {
     if (value !== 0n) statements.push(`PRAGMA ${pragma} = ${literal(value)};`);
   }
   return statements;
-}
-
-async function hasTable(read: Read, name: string): Promise<boolean> {
-  return (await read(`SELECT 1 FROM main.sqlite_schema WHERE name = ${literal(name)}`)).length > 0;
 }
 
 function cannotDump(name: string, reason: string): ShellError {

@@ -1,7 +1,9 @@
 // What a person has typed, and has not run yet. Rule: a transaction that may write runs only when its end has been
 // typed. It has the cluster's only write lock, so every writer would otherwise wait while the person thinks.
+
 import { firstTokens, unquoted } from "../../../database/engine/sql-text.js";
 import { CONTROL_TOKENS, endsTransaction, kindOf } from "../../../database/engine/statement-kind.js";
+import { isWritingCommand } from "./dot-commands.js";
 import { type Item, ScriptReader } from "./script.js";
 
 export class Entry {
@@ -18,10 +20,10 @@ export class Entry {
     return !this.#reader.isBetweenStatements;
   }
 
-  /** Returns what can run now. A command such as `.schema` never waits. */
+  /** Returns what can run now. A command that only reads, such as `.schema`, never waits. */
   addLine(line: string): Item[] {
     const items = this.#reader.addLine(line);
-    if (items[0]?.kind === "command") return items;
+    if (items[0]?.kind === "command" && !isWritingCommand(items[0].text)) return items;
     for (const item of items) {
       this.#items.push(item);
       this.#follow(item.text);

@@ -6,7 +6,13 @@ import { printable, printableLine } from "../printable.js";
 import type { Rows } from "./answers.js";
 import { hexOf, literal } from "./literals.js";
 
-export type Format = (result: Pick<Rows, "columns" | "rows">, screenWidth: number) => Iterable<string>;
+/** A result, or a part of one. Only `asTable` needs all rows at once. */
+export interface Page extends Pick<Rows, "columns" | "rows"> {
+  readonly hasEarlier?: boolean;
+  readonly hasMore?: boolean;
+}
+
+export type Format = (page: Page, screenWidth: number) => Iterable<string>;
 
 const GAP = " | ";
 
@@ -51,12 +57,12 @@ function widthOf(text: string): number {
   return text.length > LONGEST_MEASURED || /^[ -~]*$/.test(text) ? text.length : stringWidth(text);
 }
 
-export const asJson: Format = function* ({ columns, rows }) {
+export const asJson: Format = function* ({ columns, rows, hasEarlier, hasMore }) {
   const keys = distinct(columns).map(jsonOf);
   if (rows.length === 0) yield "[]";
   for (const [number, row] of rows.entries()) {
     const fields = row.map((value, i) => `${keys[i]}:${jsonOf(value)}`);
-    yield `${number === 0 ? "[" : " "}{${fields}}${number === rows.length - 1 ? "]" : ","}`;
+    yield `${number === 0 && !hasEarlier ? "[" : " "}{${fields}}${number === rows.length - 1 && !hasMore ? "]" : ","}`;
   }
 };
 
@@ -76,8 +82,8 @@ function distinct(names: readonly string[]): string[] {
   return [...taken];
 }
 
-export const asCsv: Format = function* ({ columns, rows }) {
-  for (const row of [columns, ...rows]) yield row.map(csvOf).join(",");
+export const asCsv: Format = function* ({ columns, rows, hasEarlier }) {
+  for (const row of hasEarlier ? rows : [columns, ...rows]) yield row.map(csvOf).join(",");
 };
 
 /** NULL is an empty field, and an empty text is quoted. */

@@ -1,13 +1,14 @@
 // The shell for a person at a terminal. The prompt and all remarks go to standard error, so rows can be redirected.
+
 import { createInterface, type Interface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
 import { printableLine } from "../printable.js";
 import { ShellError } from "./answers.js";
+import { PING_MS } from "./connection.js";
 import { Entry } from "./entry.js";
 import { HISTORY_LINES, History } from "./history.js";
 import type { Shell } from "./shell.js";
 
-const PING_MS = 10_000;
 /** A long paste arrives in parts. It is over after so long a silence. */
 const PASTE_PAUSE_MS = 200;
 const HELD_BACK = `Nothing runs until COMMIT or ROLLBACK, so that no writer waits while you type.

@@ -1,6 +1,8 @@
 // What the user has created in a database, without the tables that SQLite and virtual tables keep for themselves.
+
 import { firstTokens, unquoted } from "../../../database/engine/sql-text.js";
 import { ShellError } from "./answers.js";
+import { literal } from "./literals.js";
 import type { Read } from "./table-rows.js";
 
 export interface SchemaObject {
@@ -32,6 +34,10 @@ export async function schemaOf(read: Read, names: readonly string[]): Promise<Sc
   const unknown = names.find((name) => !objects.some((object) => isNamed(object, name)));
   if (unknown !== undefined) throw new ShellError(`no such table: ${unknown}`);
   return objects.filter((object) => names.length === 0 || names.some((name) => isNamed(object, name)));
+}
+
+export async function hasTable(read: Read, name: string): Promise<boolean> {
+  return (await read(`SELECT 1 FROM main.sqlite_schema WHERE name = ${literal(name)}`)).length > 0;
 }
 
 /** SQLite ignores the case of ASCII letters only. */

@@ -1,13 +1,17 @@
 // Runs statements and commands, and prints their results. Rule: nothing runs after an error, and no transaction that
 // may write stays open. So the rest of a failed transaction can never run outside it.
+
+import { inTime } from "../../../base/wait.js";
 import { headOf } from "../../../database/engine/sql-text.js";
 import { kindOf } from "../../../database/engine/statement-kind.js";
+import { NodeClock } from "../../../library/node/node-clock.js";
 import { counted } from "../../format/counted.js";
 import { type Rows, ShellError } from "./answers.js";
-import type { Connection } from "./connection.js";
+import { type Connection, PING_MS } from "./connection.js";
 import { type CommandHost, runDotCommand } from "./dot-commands.js";
-import type { Format } from "./formats.js";
+import { asTable, type Format } from "./formats.js";
 import { print, screenWidth } from "./output.js";
+import { isQuery, queryPages } from "./query-pages.js";
 import type { Item } from "./script.js";
 
 /** Where the input is from. */
@@ -54,10 +58,15 @@ export class Shell {
   /** Resolves with how many items it has run. */
   async #runSome(items: readonly Item[], from: number, signal: AbortSignal): Promise<number> {
     const first = items[from]!;
+    const failed = (error: unknown): never => {
+      throw error instanceof ShellError ? this.#located(error, first) : error;
+    };
     if (first.kind === "command") {
-      await runDotCommand(this.#hostFor(signal), first.text).catch((error: unknown) => {
-        throw error instanceof ShellError ? this.#located(error, first) : error;
-      });
+      await runDotCommand(this.#hostFor(signal), first.text).catch(failed);
+      return 1;
+    }
+    if (this.#format !== asTable && this.connection.transaction === null && isQuery(first.text)) {
+      await this.#stream(first.text, signal).catch(failed);
       return 1;
     }
     const batch = this.#isWriting ? writesAt(items, from) : [first];
@@ -67,8 +76,27 @@ export class Shell {
     );
     if (error === null) this.#isWriting = this.connection.transaction === "writing";
     for (const [i, result] of results.entries()) await this.#show(batch[i]!.text, result, signal);
+    if (error?.code === "SQLITE_TOOBIG" && isQuery(first.text))
+      error.message += "; outside a transaction, the formats csv, json and insert take any number of rows";
     if (error !== null) throw this.#located(error, batch[results.length]!);
     return batch.length;
+  }
+
+  async #stream(query: string, signal: AbortSignal): Promise<void> {
+    const { connection } = this;
+    const clock = new NodeClock();
+    let count = 0;
+    for await (const page of queryPages(connection, query, signal)) {
+      const printed = print(this.#format(page, screenWidth()), signal);
+      // A pager may take its time.
+      while (connection.needsPings && (await inTime(clock, PING_MS, printed)) === null) {
+        const { error } = await connection.run([], signal);
+        if (error !== null) throw error;
+      }
+      await printed;
+      count += page.rows.length;
+    }
+    if (this.#source === "prompt") console.error(`(${counted(count, "row")})`);
   }
 
   async #show(sql: string, result: Rows, signal: AbortSignal): Promise<void> {
@@ -104,6 +132,16 @@ export class Shell {
         if (this.connection.transaction !== null) return work();
         await read("BEGIN TRANSACTION READONLY");
         await work().finally(() => this.#rollBack());
+      },
+      connection: this.connection,
+      signal,
+      inTransaction: async (work) => {
+        if (this.connection.transaction !== null) return work();
+        await read("BEGIN");
+        this.#isWriting = true;
+        await work();
+        await read("COMMIT");
+        this.#isWriting = false;
       },
       setFormat: (format) => {
         this.#format = format;

@@ -1,0 +1,105 @@
+// Cuts a CSV file into records as it is read, and finds its separator.
+import { pipeline } from "node:stream";
+import { CsvError, type Options, parse } from "csv-parse";
+import { ShellError } from "../answers.js";
+import { textOf } from "./file-text.js";
+import type { ImportOptions } from "./options.js";
+
+export interface CsvRecord {
+  /** Null for an empty field without quotes. */
+  readonly fields: readonly (string | null)[];
+  /** Where it begins, counted from 1. */
+  readonly line: number;
+}
+
+export interface CsvFile {
+  readonly separator: string;
+  /** Without the rows that have nothing but separators and spaces, which spreadsheets leave behind. */
+  readonly records: AsyncGenerator<CsvRecord>;
+}
+
+/** Commas come last, because a file with another separator has them without quotes. */
+const SEPARATORS = ["\t", ";", "|", ","];
+const HEAD_LENGTH = 1 << 16;
+/** Without a limit, a quote that is not closed would read the whole file into memory. */
+const MAX_RECORD_BYTES = 16 << 20;
+const LINE_BREAK = /\r\n|\r|\n/g;
+/** Excel takes the separator from such a first line. */
+const SEPARATOR_LINE = /^"?sep=(.)"?$/i;
+
+/** Throws a `ShellError`, and so do the records. */
+export async function withCsvFile(
+  options: ImportOptions,
+  use: (csv: CsvFile) => Promise<void>,
+): Promise<void> {
+  const text = textOf(options.file, options.encoding);
+  try {
+    let head = await filled("", text);
+    const declared = SEPARATOR_LINE.exec(head.split(LINE_BREAK, 1)[0]!)?.[1];
+    const skipped = Math.max(options.skip, declared === undefined ? 0 : 1);
+    for (let line = 0; line < skipped && head !== ""; line += 1)
+      head = await filled(head.replace(/^[^\r\n]*\r?\n?/, ""), text);
+    async function* rest(): AsyncGenerator<string> {
+      yield head;
+      yield* text;
+    }
+    const separator = options.separator ?? declared ?? separatorIn(head);
+    await use({ separator, records: recordsIn(rest(), separator, options.file, skipped + 1) });
+  } finally {
+    await text.return(undefined);
+  }
+}
+
+async function filled(start: string, text: AsyncIterator<string>): Promise<string> {
+  let head = start;
+  while (head.length < HEAD_LENGTH) {
+    const next = await text.next();
+    if (next.done === true) break;
+    head += next.value;
+  }
+  return head;
+}
+
+/** The one that the first row has most often outside quotes. */
+function separatorIn(head: string): string {
+  const first = /^.*\S.*$/m.exec(head.replace(/"[^"]*"/g, "x"))?.[0] ?? "";
+  const countOf = (separator: string): number => first.split(separator).length;
+  return SEPARATORS.filter((one) => first.includes(one)).sort((a, b) => countOf(b) - countOf(a))[0] ?? ",";
+}
+
+async function* recordsIn(
+  text: AsyncIterable<string>,
+  delimiter: string,
+  file: string,
+  firstLine: number,
+): AsyncGenerator<CsvRecord> {
+  let nextLine = firstLine;
+  const options: Options<CsvRecord, CsvRecord["fields"]> = {
+    delimiter,
+    record_delimiter: ["\r\n", "\n", "\r"],
+    relax_column_count: true,
+    max_record_size: MAX_RECORD_BYTES,
+    cast: (value, { quoting }) => (value === "" && !quoting ? null : value),
+    on_record(fields) {
+      const line = nextLine;
+      // The parser's own count takes a quoted CRLF for two lines.
+      nextLine += fields.reduce((sum, field) => sum + (field?.match(LINE_BREAK)?.length ?? 0), 1);
+      return fields.every((field) => field === null || /^\s+$/.test(field)) ? null : { fields, line };
+    },
+  };
+  try {
+    // An error of the file destroys the parser, and so arrives here.
+    yield* pipeline(text, parse(options as unknown as Options), () => {});
+  } catch (error) {
+    if (!(error instanceof CsvError)) throw error;
+    const cause =
+      error.code === "CSV_MAX_RECORD_SIZE"
+        ? "the row has more than 16 MiB: look for a quote that is not closed"
+        : 'a quote is misplaced or not closed: a field with " must be in quotes, and have it twice. Or give another --separator';
+    throw atLine(file, nextLine, cause);
+  }
+}
+
+export function atLine(file: string, line: number, cause: string, code?: string): ShellError {
+  return new ShellError(`${file}, line ${line}: ${cause}`, code);
+}
