@@ -1,5 +1,6 @@
 // Checks the settings of `synod sql serve`, and turns them into options. Rule: a setting for a cluster or for TLS is
 // never ignored, or three replicas would silently be three databases, and a port would be open.
+
 import { hostPortText, isLoopback } from "../../../base/host-port.js";
 import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
 import type { DatabaseOptions } from "../../../database/program/api.js";
@@ -13,6 +14,7 @@ import { planTls, type TlsPlan } from "../../serve/tls-plan.js";
 import { type HostUrl, listenHost, parseUrl, refuseWildcard } from "../../serve/urls.js";
 import { CLIENT_SETTINGS, type Environment, strayVariables } from "../../variables.js";
 import { orStandard, SQL_SETTINGS } from "./settings.js";
+import { hasPeerTls, type StoredReplica, standInOptions } from "./stand-in.js";
 
 export interface SqlPlan {
   readonly database: DatabaseOptions;
@@ -30,20 +32,24 @@ const NEVER_IGNORED =
   /^SYNOD_(?:INITIAL_CLUSTER|CONFIG_FILE|WITNESS|QUORUM|PEER|TRUSTED|CLIENT|AUTO_TLS|TLS|CIPHER)/;
 
 /** Throws `UsageError`. */
-export function planServer(settings: AllSettings, environment: Environment): SqlPlan {
+export function planServer(
+  settings: AllSettings,
+  environment: Environment,
+  standIn?: StoredReplica,
+): SqlPlan {
   const get = (name: string): Given => orStandard(settings, name);
   const warnings = strayWarnings(environment);
   const clientUrl = urlIn(get("listen-client-urls"));
   if (!clientUrl.isSecure && !isLoopback(clientUrl))
     warnings.push(`${clientUrl.text} has no TLS: whoever can read the network gets the token and the data`);
   const metricsUrl = optionalUrl(settings, "listen-metrics-urls");
-  const dataDir = get("data-dir").text;
+  const dataDir = (settings.get("stand-in") ?? get("data-dir")).text;
   if (dataDir === "" || dataDir === ":memory:")
     throw new UsageError(`${get("data-dir").source} must name a directory`);
   const backups = planBackups(settings, get, dataDir);
   const database: DatabaseOptions = {
     dataDir,
-    ...clusterOptions(settings),
+    ...clusterOptions(settings, standIn && standInOptions(settings, standIn)),
     ...(backups && {
       backups: {
         to: backups.directory,
@@ -79,19 +85,24 @@ function strayWarnings(environment: Environment): string[] {
   });
 }
 
-function clusterOptions(settings: AllSettings): Partial<DatabaseOptions> {
+function clusterOptions(
+  settings: AllSettings,
+  stored: Partial<DatabaseOptions> = {},
+): Partial<DatabaseOptions> {
+  const listen = optionalUrl(settings, "listen-peer-urls");
+  if (stored.members) return { ...stored, listen: listen && listenAddress(listen) };
   const discover = settings.get("discover");
   if (discover === undefined) {
     const [, stray] = [...settings].find(([name]) => OF_CLUSTERS.test(name)) ?? [];
-    if (stray === undefined) return {};
+    if (stray === undefined) return stored;
     throw new UsageError(`${stray.source} needs --discover, the DNS name or the addresses of the replicas`);
   }
   checkTrust(settings);
   const advertised = optionalUrl(settings, "initial-advertise-peer-urls");
   if (advertised)
     refuseWildcard(advertised, "--initial-advertise-peer-urls", "use an address of this machine");
-  const listen = optionalUrl(settings, "listen-peer-urls");
   return {
+    ...stored,
     discover: {
       hosts: hostsOf(discover, (advertised ?? listen)?.port ?? STANDARD_PORT).map(hostPortText),
       size: sizeOf(settings),
@@ -112,8 +123,8 @@ function tlsOf(settings: AllSettings, clientUrl: HostUrl): TlsPlan {
   if (clientUrl.isSecure) requirePair(settings, "", clientUrl.text);
   const ca = settings.get("peer-trusted-ca-file");
   if (ca !== undefined) requirePair(settings, "peer-", ca.source);
-  // Replicas that discover each other always use TLS, so their URLs do not matter here.
-  const listenPeer = { ...clientUrl, isSecure: settings.has("discover") };
+  // A secret or a certificate means TLS, whatever the URLs of the replicas say.
+  const listenPeer = { ...clientUrl, isSecure: hasPeerTls(settings) };
   return planTls(settings, { clients: [clientUrl], listenPeer, members: [] });
 }
 

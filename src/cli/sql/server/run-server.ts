@@ -1,4 +1,5 @@
 // `synod sql serve`: runs one replica in this process until it stops, and says why it has.
+
 import { hostname } from "node:os";
 import type { Logger } from "pino";
 import { isForeseen } from "../../../base/thrown.js";
@@ -18,12 +19,13 @@ import { readToken } from "../token.js";
 import { planServer, type SqlPlan } from "./plan.js";
 import { listenForClients, listenForMonitors } from "./ports.js";
 import { orStandard } from "./settings.js";
+import { readStandIn } from "./stand-in.js";
 
 export async function runServer(settings: AllSettings): Promise<void> {
   const name = settings.get("name")?.text ?? hostname();
   const logFormat = logFormatOf(settings.get("log-format"));
   try {
-    const plan = planServer(settings, process.env);
+    const plan = planServer(settings, process.env, await readStandIn(settings));
     const token = readToken(settings.get("token-file")?.text);
     const logger = await openLogger({
       name,

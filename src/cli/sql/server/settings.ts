@@ -16,6 +16,11 @@ function shared(name: SettingName): Setting {
 
 export const SQL_SETTINGS: readonly Setting[] = [
   own("data-dir", "dir", "data directory", STANDARD_DATA_DIR),
+  own(
+    "stand-in",
+    "dir",
+    "in place of --data-dir: that of a stopped application, whose replica this then runs",
+  ),
   own("token-file", "file", "file with the token that clients need"),
   own("listen-client-urls", "url", "URL to listen on for clients", "http://localhost:8080"),
   own(
