@@ -10,9 +10,9 @@ import { IN_MEMORY, type Setup, type SqlOptions } from "./border/setup.js";
 import { SharedState } from "./border/shared-state.js";
 import { sqliteModule } from "./engine/sqlite-module.js";
 import type { DatabaseOptions, ReplicatedDatabase } from "./program/api.js";
+import { isBuildWorker, standIn } from "./program/build-workers.js";
 import { facadeOf } from "./program/facade.js";
 import { addMetrics } from "./program/metrics.js";
-import { isNextWorker, standIn } from "./program/next-workers.js";
 import { processBudget, readClock } from "./program/node-program.js";
 import { type Opened, openOnce } from "./program/open-databases.js";
 import { checkReplicaOptions, OPTIONS, type OptionsOfReplica, splitOptions } from "./program/options.js";
@@ -26,12 +26,13 @@ import { slowLogOf } from "./tasks/observations.js";
 /**
  * Starts a replica of an SQLite database, or returns the one that this process already runs on that directory. Throws a
  * `TypeError` if an option is invalid, or names another replica than that. Other problems reject `started()` and
- * `ready()`, or resolve `crashed`. In `next build` it starts nothing, migrations are skipped, and queries fail.
+ * `ready()`, or resolve `crashed`. In the builds of Next.js and SvelteKit it starts nothing, migrations are skipped,
+ * and queries fail.
  */
 export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
   checkKnown("openDatabase", options, OPTIONS);
   // Before the values are checked, because a build seldom has the variables that they come from.
-  if (isNextWorker() && options.dataDir !== IN_MEMORY) {
+  if (isBuildWorker() && options.dataDir !== IN_MEMORY) {
     const database: Record<keyof ReplicatedDatabase, unknown> = standIn();
     return database as ReplicatedDatabase;
   }

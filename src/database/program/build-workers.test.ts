@@ -1,4 +1,4 @@
-// `openDatabase` in the workers of Next.js. test/frameworks/ runs the real one.
+// `openDatabase` in the workers of Next.js and SvelteKit. test/frameworks/ runs the real ones.
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { test } from "node:test";
@@ -8,6 +8,7 @@ import { openDatabase } from "../open-database.js";
 for (const [name, value] of Object.entries({
   NEXT_PHASE: "phase-production-build",
   IS_NEXT_WORKER: "true",
+  SVELTEKIT_FORK: "true",
 })) {
   test(`with ${name}, a module can set its database up, but gets no replica and no data`, async (t) => {
     t.after(() => delete process.env[name]);
@@ -18,7 +19,10 @@ for (const [name, value] of Object.entries({
     await database.on("fault", () => {}).ready();
     await database.exclusively(() => assert.fail("the migrator has run"));
     await database.listen({ address: "127.0.0.1:0", authToken: undefined });
-    await assert.rejects(database.fetch("http://synod/v2"), /await connection\(\)/);
+    await assert.rejects(
+      database.fetch("http://synod/v2"),
+      name.includes("NEXT") ? /await connection\(\)/ : /prerender = false/,
+    );
     assert.throws(() => new database.sqlite3.Database("synod"), /no replica/);
     assert.deepEqual(readdirSync(dataDir), []);
   });

@@ -1,19 +1,22 @@
-// Next.js also loads an application's modules in short-lived workers: in `next build`, and in `next dev` for each route
-// with a parameter. A replica there would take the server's directory, or join production from a build machine. So
-// they get a stand-in. Rule: what a module does to set its database up succeeds, and whatever would use data fails,
-// because an empty database would be rendered into static pages.
+// Frameworks also load an application's modules in short-lived workers: Next.js and SvelteKit in their builds, and
+// `next dev` for each route with a parameter. A replica there would take the server's directory, or join production
+// from a build machine. So they get a stand-in. Rule: what a module does to set its database up succeeds, and whatever
+// would use data fails, because an empty database would be rendered into static pages.
 
-const NO_REPLICA =
-  'Synod starts no replica in next build or generateStaticParams. To render this route for each request, call "await connection()" of next/server before its query. ' +
-  "Run migrations in database.exclusively(), which is skipped here. For data in static pages, use a client of synod sql serve";
+const IN_NEXT =
+  'next build or generateStaticParams. To render this route for each request, call "await connection()" of next/server before its query';
+const IN_SVELTEKIT = `SvelteKit's build. To render this route for each request, give it "export const prerender = false"`;
 
-export function isNextWorker(): boolean {
-  const { NEXT_PHASE, IS_NEXT_WORKER } = process.env;
-  return NEXT_PHASE === "phase-production-build" || IS_NEXT_WORKER === "true";
+export function isBuildWorker(): boolean {
+  const { NEXT_PHASE, IS_NEXT_WORKER, SVELTEKIT_FORK } = process.env;
+  return NEXT_PHASE === "phase-production-build" || IS_NEXT_WORKER === "true" || SVELTEKIT_FORK === "true";
 }
 
 function refuse(): never {
-  throw new Error(NO_REPLICA);
+  throw new Error(
+    `Synod starts no replica in ${process.env.SVELTEKIT_FORK ? IN_SVELTEKIT : IN_NEXT}. ` +
+      "Run migrations in database.exclusively(), which is skipped here. For data in static pages, use a client of synod sql serve",
+  );
 }
 
 async function reject(): Promise<never> {
