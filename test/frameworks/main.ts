@@ -1,11 +1,15 @@
 // Follows docs/frameworks.md. It needs Node.js 24, and is a part of the nightly run.
+
 import assert from "node:assert/strict";
-import { cpSync, existsSync, mkdirSync, readFileSync, unlinkSync } from "node:fs";
-import { join } from "node:path";
+import { cpSync, existsSync, mkdirSync, readFileSync, unlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { addOrmPackages, ormPackages } from "../orms/packages.js";
 import { ROOT } from "../support/checkout.js";
+import { blocksOf } from "../support/document-examples.js";
 import { IDS } from "../support/example.js";
+import { start } from "../support/process.js";
+import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
 import { guideProject, type Project } from "./project.js";
 
@@ -31,6 +35,10 @@ export default async function Page() {
   await connection();
   return <p>{visit()}</p>;
 }`;
+
+const SVELTEKIT_CONFIG = `import adapter from "@sveltejs/adapter-node";
+import { sveltekit } from "@sveltejs/kit/vite";
+export default { plugins: [sveltekit({ adapter: adapter() })] };`;
 
 /** Bundlers treat a linked package differently from an installed one, so all are copied. */
 async function installed(t: TestContext): Promise<Project> {
@@ -104,6 +112,75 @@ test("Vite builds without a replica, and keeps one through a reload and a restar
   edit("vite.config.js", '"/visit"', '"/again"');
   await vite.line(/server restarted/);
   await visit(1, "/again", "edited");
+});
+
+test("SvelteKit builds without a replica, runs on three processes, and keeps one through edits", async (t) => {
+  const { example, node, edit, visit } = await installed(t);
+  const portOf = (id: number) => String(example.port + 10 + id);
+  example.write(
+    "package.json",
+    JSON.stringify({ type: "module", dependencies: { synod: "*", "@libsql/client": "*" } }),
+  );
+  example.write("vite.config.js", SVELTEKIT_CONFIG);
+  example.write("src/app.html", "<html><head>%sveltekit.head%</head><body>%sveltekit.body%</body></html>");
+  edit("src/routes/+server.js", "export", "export const prerender = true; export");
+  await assert.rejects(node([VITE, "build"]).succeeded(), /Synod starts no replica in SvelteKit's build/);
+  edit("src/routes/+server.js", "true", "false");
+  await node([VITE, "build"], { REPLICA: "1" }).succeeded();
+  assert.equal(existsSync(join(example.folder, "data")), false);
+
+  const launch = (id: number) =>
+    node(["build"], { NODE_ENV: "production", REPLICA: String(id), HOST: "127.0.0.1", PORT: portOf(id) });
+  const servers = IDS.map(launch);
+  for (const id of IDS) await visit(id, "/");
+  await servers[0]!.stop("SIGKILL");
+  await visit(2, "/");
+  servers[0] = launch(1);
+  await visit(1, "/");
+  for (const server of servers) assert.equal(await server.stop("SIGTERM"), 0);
+
+  // This is another database, so its numbers must begin above the cluster's.
+  edit("db.ts", "lastInsertRowid}", "Number(lastInsertRowid) + 1000}");
+  node([VITE, "dev", "--host", "127.0.0.1", "--port", portOf(1)], { CI: "true" });
+  await visit(1, "/");
+  edit("db.ts", "`visit ", "`edited ");
+  await visit(1, "/", "edited");
+});
+
+test("a deploy with pm2 stops one replica at a time, and ends at a release that dies", async (t) => {
+  const { example, edit, visit } = await guideProject(t);
+  const cwd = example.folder;
+  await addOrmPackages(cwd, "test/frameworks");
+  const env = {
+    PATH: `${cwd}/node_modules/.bin:${dirname(process.execPath)}:${process.env.PATH}`,
+    PM2_HOME: scratchFolder(),
+    PM2_DISABLE_VERSION_CHECK: "true",
+    PM2_NO_INTERACTION: "true",
+  };
+  // Without this file, pm2 reports its installation over the internet.
+  writeFileSync(join(env.PM2_HOME, "touch"), "");
+  const run = (command: string) => start("bash", ["-c", command], { cwd, env }).succeeded();
+  example.write("deploy.sh", blocksOf("docs/frameworks.md", "sh", "## pm2")[0]!);
+  const note = (sign: string) =>
+    `process.getBuiltinModule("fs").appendFileSync("events", "${sign}" + process.env.REPLICA)`;
+  edit("shop.js", "process.once", `${note("+")}; process.on("exit", () => ${note("-")}); process.once`);
+  try {
+    await run("pm2 start ecosystem.config.cjs");
+    for (const id of IDS) await visit(id, "/");
+    edit("db.ts", "`visit ", "`edited ");
+    await run("rm events; bash deploy.sh");
+    assert.equal(readFileSync(join(cwd, "events"), "utf8"), "-1+1-2+2-3+3");
+
+    const crash = 'throw new Error("broken"); const client';
+    edit("db.ts", "const client", crash);
+    await assert.rejects(run("bash deploy.sh"), /shop-1 is not ready/);
+    for (const id of [2, 3]) await visit(id, "/", "edited");
+    edit("db.ts", crash, "const client");
+    await run("bash deploy.sh");
+    await visit(1, "/", "edited");
+  } finally {
+    await run("pm2 kill");
+  }
 });
 
 test("frameworks that replace or fake the globals", async (t) => {

@@ -30,7 +30,7 @@ export async function guideProject(t: TestContext): Promise<Project> {
   t.after(() => Promise.all(started.map((running) => running.stop("SIGTERM"))));
   const example = await Example.prepare(t, "");
   const cwd = example.folder;
-  mkdirSync(join(cwd, "app"));
+  for (const folder of ["app", "src/routes"]) mkdirSync(join(cwd, folder), { recursive: true });
   for (const block of blocksOf("docs/frameworks.md", "[jt]sx?"))
     example.write(/^\/\/ (\S+)/.exec(block)![1]!, block);
   example.write("offline.cjs", OFFLINE);
@@ -58,10 +58,10 @@ export async function guideProject(t: TestContext): Promise<Project> {
       const [, number] = await until(
         async () => {
           const answer = await example.ask(id, "GET", path);
-          assert.equal(answer?.status ?? 200, 200, started.at(-1)!.output);
+          assert.equal(answer?.status ?? 200, 200, started.at(-1)?.output ?? "");
           return answer?.text.match(`${word} (\\d+)`);
         },
-        () => started.at(-1)!.output,
+        () => started.at(-1)?.output ?? "",
         { everyMs: 100, timeoutMs: 180_000 },
       );
       assert.ok(Number(number) > latest, `visit ${number} after visit ${latest}`);
