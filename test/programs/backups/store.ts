@@ -1,4 +1,5 @@
 // Uploads, retention and the library's options against a real object store, behind a faulty proxy.
+
 import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { readFile, writeFile } from "node:fs/promises";
@@ -8,8 +9,10 @@ import { buffer } from "node:stream/consumers";
 import { after, beforeEach, test } from "node:test";
 import { AwsClient } from "aws4fetch";
 import { createReplica, jsonMachine, type ReplicaOptions } from "../../../src/index.js";
+import { namedPiece } from "../../../src/library/node/backup/archive/piece-names.js";
 import { NodeMedium } from "../../../src/library/node/backup/medium.js";
 import { backupName, parseBackupName } from "../../../src/library/node/backup/names.js";
+import { openDestination } from "../../../src/library/node/backup/open-destination.js";
 import { saveAt, withPlainFile } from "../../../src/library/node/backup/places.js";
 import type { BackupFormat } from "../../../src/library/node/backup/plan.js";
 import { BackupSeries } from "../../../src/library/node/backup/series.js";
@@ -137,6 +140,25 @@ test("saves by hand in the same second get names of their own, and the store has
   assert.deepEqual(await Promise.all(places.map(textAt)), texts);
   assert.equal(await direct.write("crowd/x", Readable.from([Buffer.of(1)]), undefined, true), "written");
   assert.equal(await direct.write("crowd/x", Readable.from([Buffer.of(2)]), undefined, true), "unsure");
+});
+
+test("a listing of the archive skips chains, and begins in the middle of one", async () => {
+  const { pieces } = await openDestination("s3://backups/chains/", { warn: assert.fail });
+  const chains = [Number(process.env.OLD_BACKUPS), 3].map((length, second) => {
+    const backup = backupName(1000 * second, false, { series: "aaaaaaaa", replica: 1 });
+    return Array.from({ length }, (_, slot) =>
+      namedPiece({ backup, after: slot, slot, time: 1, sum: 1, parent: 1, id: 1 }),
+    );
+  });
+  for (const { name } of chains.flat()) await direct.touch(`chains/log/${name}`);
+  assert.deepEqual(
+    await pieces.heads(),
+    chains.map(([head]) => head),
+  );
+  const names = chains[0]!.map(({ name }) => name);
+  assert.equal(await pieces.hasAll(names.slice(5)), true);
+  await pieces.delete(names.at(-2)!);
+  assert.equal(await pieces.hasAll(names.slice(5)), false);
 });
 
 test("a backup that age has armored is read", async () => {
