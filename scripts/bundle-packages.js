@@ -6,6 +6,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync
 import { dirname, join, relative, sep } from "node:path";
 import { build } from "esbuild";
 import { embedEngine } from "./embed-engine.js";
+import { embedStatusPage } from "./embed-status-page.js";
 import { licencesOf } from "./licences.js";
 
 const folder = process.argv[2];
@@ -91,6 +92,7 @@ async function bundleAll(specifiers, banner) {
 }
 
 if (existsSync(source)) redirectImports();
+await embedStatusPage(source);
 if (wanted.size > 0) {
   mkdirSync(entries);
   for (const [specifier, names] of wanted) {

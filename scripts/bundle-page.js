@@ -1,10 +1,8 @@
 // Bundles the playground into one file, `FOLDER/program/playground.html`, which needs no server: page, styles, scripts,
-// and the rules of the protocol as the documentation and the code have them. Only this very script may run in the page.
-import { createHash } from "node:crypto";
+// and the rules of the protocol as the documentation and the code have them.
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { build } from "esbuild";
-import { licencesOf } from "./licences.js";
+import { singlePage } from "./single-page.js";
 
 const target = join(process.argv[2], "program");
 
@@ -34,35 +32,9 @@ function rulesOf(document) {
   return Object.fromEntries([...items].map(([, name, text]) => [name, plain(text)]));
 }
 
-const { outputFiles, metafile } = await build({
-  entryPoints: ["src/playground/page/main.tsx", "src/playground/page/page.css"],
-  bundle: true,
-  minify: true,
-  write: false,
-  outdir: target,
-  format: "iife",
-  target: "es2023",
-  tsconfig: "src/playground/page/tsconfig.json",
-  define: {
-    PROTOCOL_RULES: JSON.stringify(rulesOf(readFileSync("docs/internals/protocol.md", "utf8"))),
-    RULE_CODE: JSON.stringify(codeOfRules),
-  },
-  metafile: true,
-  logLevel: "warning",
+const page = await singlePage("src/playground/page", {
+  PROTOCOL_RULES: JSON.stringify(rulesOf(readFileSync("docs/internals/protocol.md", "utf8"))),
+  RULE_CODE: JSON.stringify(codeOfRules),
 });
-const textOf = (ending) => outputFiles.find(({ path }) => path.endsWith(ending)).text;
-const script = textOf(".js").replaceAll("</script", "<\\/script");
-const hash = createHash("sha256").update(script).digest("base64");
-const policy = `default-src 'none'; script-src 'sha256-${hash}'; style-src 'unsafe-inline'; connect-src 'self'; base-uri 'none'`;
-const opening = "This page contains other packages, under these licences.";
-const licences = licencesOf(Object.keys(metafile.inputs), opening).replaceAll(/-{2,}\n/g, "");
-const head = [
-  `<!--\n${licences}-->`,
-  `<meta http-equiv="Content-Security-Policy" content="${policy}" />`,
-  `<style>${textOf(".css")}</style>`,
-].join("\n");
-const page = readFileSync("src/playground/page/page.html", "utf8")
-  .replace("</head>", () => `${head}\n</head>`)
-  .replace("</body>", () => `<script>${script}</script></body>`);
 mkdirSync(target, { recursive: true });
 writeFileSync(join(target, "playground.html"), page);

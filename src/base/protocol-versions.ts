@@ -58,13 +58,13 @@ export const SINCE = {
 
 /** The first release with each version. */
 export const RELEASES: ReadonlyMap<number, string> = new Map([
-  [3, "Synod 0.1.0"],
-  [4, "Synod 0.2.0"],
-  [5, "Synod 0.3.0"],
-  [6, "Synod 0.4.0"],
-  [7, "Synod 0.5.0"],
-  [8, "Synod 0.6.0"],
-  [9, "Synod 0.7.0"],
+  [3, "0.1.0"],
+  [4, "0.2.0"],
+  [5, "0.3.0"],
+  [6, "0.4.0"],
+  [7, "0.5.0"],
+  [8, "0.6.0"],
+  [9, "0.7.0"],
 ]);
 
 /** Whether all members know `feature`. A replica that has no roster yet cannot tell. */

@@ -8,11 +8,16 @@ export interface Series<Value> {
   readonly value: Value;
 }
 
+/** The samples of a histogram have names of their own. */
+export interface Sample extends Series<number> {
+  readonly metricName?: string;
+}
+
 export interface ScrapedMetric {
   /** The registry removes `_total` from it for OpenMetrics. */
   name: string;
   readonly type: string;
-  get(): Promise<object>;
+  get(): Promise<{ name: string; help: string; type: string; values: readonly Sample[] }>;
   /** Does nothing, because the values belong to someone else. */
   reset(): void;
 }
@@ -61,7 +66,7 @@ export function afterRefresh(metric: ScrapedMetric, refresh: () => Promise<unkno
 }
 
 /** Each bucket includes all lower ones. */
-function bucketsOf(name: string, { labels, value }: Series<Distribution>): object[] {
+function bucketsOf(name: string, { labels, value }: Series<Distribution>): Sample[] {
   const { bounds, counts, sum } = value;
   let count = 0;
   const buckets = counts.map((more, i) => {

@@ -174,6 +174,12 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./sql/sql-command.js")).sqlCommand(),
   },
   {
+    name: "admin",
+    description: "Shows and operates a database, objects or a state machine, through an admin port",
+    programFlags: [],
+    load: async () => (await import("./admin/admin-command.js")).adminCommand(),
+  },
+  {
     name: "dev",
     description: "Runs a cluster on this machine, one process per member (`npm start` runs this)",
     programFlags: [],

@@ -23,8 +23,8 @@ export async function buildProgram(args: readonly string[]): Promise<Command> {
   }
   quieten(program);
   program.hook("preAction", async (_, command) => {
-    // The shell for SQL is often used where its server's variables are set, and reads none of the client's.
-    if (!/^synod (?:serve|sql)\b/.test(pathOf(command))) warnOfMisspelledVariables();
+    // The SQL shell and `admin` are often used where a server's variables are set, and read none of the client's.
+    if (!/^synod (?:serve|sql|admin)\b/.test(pathOf(command))) warnOfMisspelledVariables();
     refuseOtherFlags(program, programFlagsOf(command));
     await applyClientFlags(program);
   });

@@ -27,6 +27,9 @@ export const CLIENT_SETTINGS: readonly string[] = [
   "token",
   "token-file",
   "history-file",
+  // Those of `synod admin`.
+  "admin-token",
+  "admin-token-file",
 ];
 
 export function variableName(prefix: Prefix, setting: string): string {

@@ -41,6 +41,7 @@ export function programOf({ replica, machine }: PageLife, border: SimulatedBorde
       replica,
       sessions,
       limits,
+      admin: null,
       shared: new SharedState(shared.words),
       programClock: new ProgramClock(replica.clock, readClock()),
       updates: new Updates(replica.clock),

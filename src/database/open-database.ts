@@ -1,8 +1,9 @@
 // `openDatabase`: a replica whose log has the pages that SQLite has changed, and which libSQL's clients can talk to.
 
 import { checkKnown } from "../base/known-options.js";
+import type { Administered } from "../library/for-products/admin.js";
 import { NodeClock } from "../library/for-products/files.js";
-import { firstReadings, providersIn, queueChannel } from "../library/for-products/threads.js";
+import { firstReadings, providersIn, queueChannel, withRegistry } from "../library/for-products/threads.js";
 import { setImmediate } from "../runtime/timers.js";
 import { attachFile } from "./blocks/sharing/attached-file.js";
 import { PAGE_SIZES } from "./blocks/sizes.js";
@@ -36,28 +37,41 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     const database: Record<keyof ReplicatedDatabase, unknown> = standIn();
     return database as ReplicatedDatabase;
   }
-  const { sql, rest } = splitOptions(options);
+  const { sql, rest } = splitOptions(withRegistry(options));
   // The methods of a network cannot go to another thread.
   const open = (): Opened<ReplicatedDatabase> =>
     start(rest, sql, rest.network ? startInThisThread : startInThread);
   return rest.dataDir === IN_MEMORY ? open().database : openOnce(rest, open);
 }
 
-/** For `synod sql serve`, whose event loop has no other work. */
-export function openServedDatabase(options: DatabaseOptions): ReplicatedDatabase {
-  const { sql, rest } = splitOptions(options);
-  return start(rest, sql, startInThisThread).database;
+export interface ServedDatabase extends ReplicatedDatabase {
+  /** For the admin routes on the server's own ports. */
+  administered(): Promise<Administered>;
 }
 
-function startInThisThread(setup: Setup): ReplicaHost {
-  const [programEnd, replicaEnd] = queueChannel((receive) => setImmediate(receive));
-  const died = new Promise<Error>((onDeath) => {
-    // Most programs never need the replica's code in this thread.
-    import("./replica/run-replica.js")
-      .then(({ runReplica }) => runReplica(setup, replicaEnd, null))
-      .catch(onDeath);
+/** For `synod sql serve`, whose event loop has no other work. */
+export function openServedDatabase(options: DatabaseOptions): ServedDatabase {
+  const { sql, rest } = splitOptions(options);
+  let host: LocalHost;
+  const { database } = start(rest, sql, (setup) => {
+    host = startInThisThread(setup);
+    return host;
   });
-  return { end: programEnd, died };
+  return Object.assign(database, { administered: () => host.administered });
+}
+
+interface LocalHost extends ReplicaHost {
+  readonly administered: Promise<Administered>;
+}
+
+function startInThisThread(setup: Setup): LocalHost {
+  const [programEnd, replicaEnd] = queueChannel((receive) => setImmediate(receive));
+  // Most programs never need the replica's code in this thread.
+  const administered = import("./replica/run-replica.js").then(({ runReplica }) =>
+    runReplica(setup, replicaEnd, null),
+  );
+  const died = new Promise<Error>((onDeath) => void administered.catch(onDeath));
+  return { end: programEnd, died, administered };
 }
 
 function start(
@@ -83,7 +97,7 @@ function start(
   void host.died?.then(() => memory.forfeit());
   const readings = firstReadings(checked.replica);
   const replica = new RemoteReplica(
-    { clock: new NodeClock(), readClock, shared, readings, logger, providers: providersIn(options) },
+    { clock: new NodeClock(), readClock, shared, readings, logger, metrics, providers: providersIn(options) },
     host,
   );
   const program = new ProgramSide(replica, {

@@ -6,6 +6,7 @@ import { type ClusterConfig, defaultConfig } from "../paxos/cluster/genesis.js";
 import type { LeaderOptions } from "../paxos/cluster/roster.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
+import { type AdminOptions, type CheckedAdmin, checkAdmin } from "./admin/admin-options.js";
 import { checkRegistry, type MetricsRegistry } from "./api/fill-registry.js";
 import type { StateMachine } from "./machine/machine.js";
 import type { BackupPlan } from "./node/backup/plan.js";
@@ -165,6 +166,8 @@ export interface ReplicaOptions<Machine> {
   readonly logger?: Logger | undefined;
   /** A registry of prom-client, such as its `register`, that gets the metrics of this replica. */
   readonly metrics?: MetricsRegistry | undefined;
+  /** Serves probes, metrics, backups, a status page and the commands of `synod admin`. Default: no such port. */
+  readonly admin?: AdminOptions | undefined;
   /** Encrypts the connections between replicas, which check each other's certificates. Default: plain TCP. */
   readonly tls?: PeerTls | undefined;
   /**
@@ -236,6 +239,8 @@ export interface CheckedReplica<Command, Result, Query, Answer> extends CheckedO
   readonly backupPlan: BackupPlan | null;
   readonly logger: Logger | undefined;
   readonly metrics: MetricsRegistry | undefined;
+  /** The product opens this port, because it serves the product's own status and backups. */
+  readonly admin: CheckedAdmin | null;
 }
 
 /** Throws a `TypeError` if an option is invalid. Starts nothing, and touches no clock, disk or network. */
@@ -259,6 +264,7 @@ export function checkReplica<Command, Result, Query, Answer>(
     backupPlan,
     logger: logger ?? undefined,
     metrics,
+    admin: checkAdmin(options.admin, metrics),
   };
 }
 

@@ -5,6 +5,9 @@ import { Paxos } from "../paxos/paxos.js";
 import { idleMs } from "../runtime/timers.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
 import { tlsFromSecrets } from "../transport/tls/shared-secret.js";
+import { scrape, withRegistry } from "./admin/admin-options.js";
+import { withAdminPort } from "./admin/admin-port.js";
+import { Agent } from "./admin/agent.js";
 import { reportBlockedLoop } from "./api/blocked-loop.js";
 import { type EmbeddedParts, type EmbeddedReplica, embed, statusWith } from "./api/embed.js";
 import { fillRegistry } from "./api/fill-registry.js";
@@ -59,8 +62,22 @@ export function createReplicaWith<Command, Result, Query, Answer>(
   own: OwnOptions,
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  const started = startReplica(checkReplica({ ...own, checksReplay: true }, options));
-  return embed(started.replica, started);
+  const checked = checkReplica({ ...own, checksReplay: true }, withRegistry(options));
+  const started = startReplica(checked);
+  const { replica, backups } = started;
+  const embedded = embed(replica, started);
+  const agent = new Agent(replica, backups, async () => ({
+    alarms: embedded.status().alarms,
+    writes: replica.commandTimes,
+  }));
+  const served = withAdminPort(checked.admin, {
+    control: { ...embedded },
+    agent: agent.calls,
+    logger: checked.logger,
+    metrics: () => scrape(checked.metrics),
+  });
+  // `on` returns this very object.
+  return Object.assign(embedded, served, { [Symbol.asyncDispose]: served.close });
 }
 
 /** A replica with all its methods, which are more than programs get, and what has been started beside it. */

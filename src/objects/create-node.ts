@@ -10,6 +10,7 @@ import {
   type ReplicaOptions,
   startReplica,
 } from "../library/for-products/replicas.js";
+import { withRegistry } from "../library/for-products/threads.js";
 import { builtInDriver } from "../sqlite/shared/native/driver.js";
 import type { ObjectTypes } from "./machine/json-object.js";
 import { addBacklogMetrics } from "./node/metrics.js";
@@ -83,7 +84,7 @@ export function startNode<Types extends ObjectTypes>(
     ...(path === null ? { objects, driver } : loadProgram(path, driver)),
   } as ObjectOptions<Types>;
   const rest = Object.fromEntries(
-    Object.entries(options).filter(([name]) => REPLICA_OPTIONS.includes(name)),
+    Object.entries(withRegistry(options)).filter(([name]) => REPLICA_OPTIONS.includes(name)),
   ) as Assembly<Types>["replica"];
   const settings = shardSettingsOf(options);
   if (settings !== null && settings.threads > 0) {
@@ -109,20 +110,19 @@ export function startNode<Types extends ObjectTypes>(
     return startShardedNode({ own, folders, simulated, settings, program, replica: rest });
   const machine = objectMachine(program);
   const backing = { snapshot: (): Promise<NodeSnapshot> => backups.snapshot() };
-  const started = startReplica(
-    checkReplica(
-      { backing, ...own, checksReplay: true, wording: libraryWording("node") },
-      { ...rest, machine },
-    ),
+  const checked = checkReplica(
+    { backing, ...own, checksReplay: true, wording: libraryWording("node") },
+    { ...rest, machine },
   );
+  const started = startReplica(checked);
+  const { admin, metrics } = checked;
   const backups = new OneShardBackups(started.replica, {
     ...platform,
     folders,
     dataDir: options.dataDir,
     driver: program.driver ?? builtInDriver("createNode"),
   });
-  const node = nodeOf<Types>(started.replica, machine.objects, started, backups);
-  if (options.metrics)
-    addBacklogMetrics(options.metrics, { status: node.status, isOpen: () => started.replica.isOpen });
+  const node = nodeOf<Types>(started.replica, machine.objects, { ...started, admin, metrics }, backups);
+  if (metrics) addBacklogMetrics(metrics, { status: node.status, isOpen: () => started.replica.isOpen });
   return node;
 }

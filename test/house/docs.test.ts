@@ -141,12 +141,19 @@ test("docs/internals/architecture.md has the layout of test/house/layers.ts", ()
 
 test("architecture.md gives a licence and a reason for each dependency, and the folder that uses it", () => {
   const rows = rowsOf(readText("docs/internals/architecture.md"));
-  for (const [name, folder] of Object.entries(LAYOUT.packages)) {
+  for (const [name, folders] of Object.entries(LAYOUT.packages)) {
     const row = rows.find(([first]) => first === name);
     assert.ok(row, `no row for ${name}`);
     const installed = JSON.parse(readText(`node_modules/${name}/package.json`)) as { license: string };
     assert.equal(row[2], installed.license.replace(/[()]/g, "").replace(" AND ", " and "), name);
-    assert.equal(`src/${row[1]}`, `${folder}/`, name);
+    assert.equal(
+      row[1],
+      [folders]
+        .flat()
+        .map((folder) => `${folder.slice("src/".length)}/`)
+        .join(", "),
+      name,
+    );
   }
 });
 

@@ -15,8 +15,8 @@ export interface Layout {
   readonly order: Readonly<Record<string, readonly string[]>>;
   /** The only files that may import each folder `legacy`, which reads what only old releases have written. */
   readonly legacy?: Readonly<Record<string, readonly string[]>>;
-  /** The folder in which each package may be imported. */
-  readonly packages: Readonly<Record<string, string>>;
+  /** The folders in which each package may be imported. */
+  readonly packages: Readonly<Record<string, string | readonly string[]>>;
   /** Folders without Node.js modules, clocks, timers, randomness or console. They import only each other. */
   readonly pure: readonly string[];
 }
@@ -31,6 +31,7 @@ export const LAYOUT: Layout = {
     "src/cli": inSource(
       "server objects database sqlite/create-database/machine sqlite/shared sql client library playground transport base",
     ),
+    "src/status-page": inSource("library/admin playground/page"),
     "src/server": inSource("library/for-products transport paxos base"),
     "src/testing": inSource("objects library playground paxos runtime base"),
     "src/objects": inSource("sqlite/shared library/for-products paxos runtime base"),
@@ -62,7 +63,7 @@ export const LAYOUT: Layout = {
   },
   order: {
     src: words(
-      "cli server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
+      "cli status-page server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
     ),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
@@ -83,7 +84,7 @@ export const LAYOUT: Layout = {
     "src/sql": words("api hrana writers migrations queries files text"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words(
-      "for-products threads rewind.ts create-replica.ts check-replica.ts api node replica wal wire faults machine",
+      "for-products threads rewind.ts create-replica.ts check-replica.ts admin api node replica wal wire faults machine",
     ),
     "src/library/node": words(
       "rewind backup s3 directory network cluster-mode.ts node-clock.ts random-hex.ts",
@@ -120,8 +121,8 @@ export const LAYOUT: Layout = {
     bcryptjs: "src/server/etcd/auth",
     jose: "src/server/etcd/auth",
     ws: "src/server/etcd",
-    preact: "src/playground/page",
-    "@preact/signals": "src/playground/page",
+    preact: ["src/playground/page", "src/status-page"],
+    "@preact/signals": ["src/playground/page", "src/status-page"],
     "age-encryption": "src/library/node/backup",
     aws4fetch: "src/library/node/s3",
     asn1js: "src/transport/tls",

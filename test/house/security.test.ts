@@ -92,6 +92,8 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
     inFile("src/sqlite/create-database/create-database.system")("the port needs the token"),
   ],
   "It reaches no file": [inFile("test/system/sqlite-endless")("a statement that never ends")],
+  "Whoever has an admin token": [inFile("src/library/admin/routes")("admin rights")],
+  "It can download all data": [inFile("test/system/cli/admin")("an operator finds and kills")],
   "The keys that vouch": [logins("JWT: only the configured method and key"), CERTIFICATE],
   "A member that starts": [catchUp("a member that has missed"), catchUp("a member that joins")],
   "Until then": [catchUp("a member that has missed")],
@@ -144,7 +146,7 @@ const BUNDLED = [...readText("dist/src/packages/LICENSES.txt").matchAll(/^(\S+ \
 test("only native packages, Drizzle and those of the playground's page are not bundled", () => {
   const others = Object.keys(LAYOUT.packages).filter((name) => !BUNDLED.some(([one]) => one === name));
   assert.deepEqual(
-    others.filter((name) => LAYOUT.packages[name] !== "src/playground/page"),
+    others.filter((name) => !LAYOUT.packages[name]!.includes("src/playground/page")),
     ["@node-rs/crc32", "ffi-rs", "drizzle-orm"],
   );
 });

@@ -82,8 +82,8 @@ function wrongPackage(path: string, from: string, layout: Layout): string | null
     const runsTests = IS_SUITE.test(path) && (from === "node:test" || from === "node:assert/strict");
     return isPure(path, layout) && !runsTests ? `is pure and may not import ${from}` : null;
   }
-  const folder = layout.packages[packageOf(from)];
-  if (!isProduct(path) || (folder !== undefined && isIn(path, folder))) return null;
+  const folders = [layout.packages[packageOf(from)] ?? []].flat();
+  if (!isProduct(path) || folders.some((folder) => isIn(path, folder))) return null;
   return `may not import the package ${packageOf(from)}`;
 }
 
@@ -143,7 +143,7 @@ export function checkPurity(
 }
 
 /** These have a process or a page to themselves, or provide the real timers. */
-const WITH_OWN_GLOBALS = ["src/cli", "src/server", "src/playground", "src/runtime"];
+const WITH_OWN_GLOBALS = ["src/cli", "src/server", "src/playground", "src/status-page", "src/runtime"];
 const TIMER = "(?:set|clear)(?:Timeout|Interval|Immediate)|queueMicrotask|performance";
 const REPLACEABLE = new RegExp(
   `(?<![.\\w#])(?:(?:globalThis\\.)?(?:${TIMER})|process\\.(?:nextTick|hrtime)|extends (?:Response|Request|Headers)|fetch(?=\\())\\b`,

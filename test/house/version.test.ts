@@ -3,6 +3,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
+import { RELEASE } from "../../src/base/release.js";
 import { releaseOf } from "../../src/library/wire/handshake.js";
 import { readText } from "../support/checkout.js";
 
@@ -10,7 +11,8 @@ const { version } = JSON.parse(readText("package.json")) as { version: string };
 /** The newest comes first. */
 const sections = [...readText("CHANGELOG.md").matchAll(/^## (\S+)/gm)].map(([, name]) => name);
 
-test("the lock file and the top section of the changelog have the version of package.json", () => {
+test("the library, the lock file and the top section of the changelog have the version of package.json", () => {
+  assert.equal(RELEASE, version);
   const lock = JSON.parse(readText("package-lock.json"));
   assert.deepEqual([lock.version, lock.packages[""].version, sections[0]], [version, version, version]);
 });

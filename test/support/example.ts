@@ -25,7 +25,7 @@ export class Example {
 
   /** A project without any file yet. */
   static async prepare(t: TestContext, program: string, ids: readonly number[] = IDS): Promise<Example> {
-    const example = new Example(program, await freePorts([...ids, ...ids.map((id) => 10 + id)]));
+    const example = new Example(program, await freePorts(ids.flatMap((id) => [id, 10 + id, 20 + id])));
     mkdirSync(join(example.folder, "node_modules"));
     symlinkSync(ROOT, join(example.folder, "node_modules/synod"));
     example.write("package.json", '{ "type": "module" }\n');
@@ -43,7 +43,7 @@ export class Example {
   }
 
   onFreePorts(text: string): string {
-    return text.replaceAll(/\b70([01]\d)\b/g, (_, offset) => `${this.port + Number(offset)}`);
+    return text.replaceAll(/\b70([012]\d)\b/g, (_, offset) => `${this.port + Number(offset)}`);
   }
 
   write(name: string, text: string): void {

@@ -1,11 +1,11 @@
 // Follows docs/production.md in one shell, with each of its three applications.
 import assert from "node:assert/strict";
-import { readdirSync, symlinkSync } from "node:fs";
+import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, test } from "node:test";
 import { parse } from "yaml";
 import { ormPackages } from "../orms/packages.js";
-import { ROOT, readText } from "../support/checkout.js";
+import { PROGRAM, ROOT, readText } from "../support/checkout.js";
 import { blocksOf, programsOf } from "../support/document-examples.js";
 import { Example } from "../support/example.js";
 import { start } from "../support/process.js";
@@ -30,9 +30,11 @@ describe("Going to production can be followed to the end", () => {
   for (const [product, app] of Object.entries(APPS)) {
     test(`with ${product}`, { timeout: 400_000 }, async (t) => {
       const project = await Example.prepare(t, "service.ts");
-      for (const name of ["pino", "prom-client", "@types"])
+      for (const name of ["pino", "@types"])
         symlinkSync(join(ROOT, "node_modules", name), join(project.folder, "node_modules", name));
       symlinkSync(join(await ormPackages(), "@libsql"), join(project.folder, "node_modules/@libsql"));
+      mkdirSync(join(project.folder, "node_modules/.bin"));
+      symlinkSync(PROGRAM, join(project.folder, "node_modules/.bin/synod"));
       const programs = programsOf(DOCUMENT)
         .set("app.ts", app)
         .set("counter.ts", programsOf("docs/embedding.md").get("counter.ts")!);
@@ -44,10 +46,10 @@ describe("Going to production can be followed to the end", () => {
 
       const commands = blocksOf(DOCUMENT, "sh")
         .join("")
-        .replace("npm install pino prom-client\n", "")
+        .replace("npm install pino\n", "")
         // A digit alone would also be found in other output.
         .replaceAll(/ +# (\d)$/gm, " | sed 's/.*/<&>/' # <$1>")
-        .replaceAll(/\b70([01])\$1/g, (_, row) => `$((70${row}0 + $1))`);
+        .replaceAll(/\b70([012])\$1/g, (_, row) => `$((70${row}0 + $1))`);
       const env = { PATH: `${dirname(process.execPath)}:${process.env.PATH}`, NODE_TEST_CONTEXT: undefined };
       await followPage(t, project.onFreePorts(commands), { env, cwd: project.folder });
     });

@@ -1,6 +1,7 @@
 // All planted bugs, which the command reports by name.
 
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
+import { ADMIN_MUTANTS } from "./admin-mutants.js";
 import { ARCHIVE_MUTANTS } from "./archive-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { BORDER_MUTANTS } from "./border-mutants.js";
@@ -65,6 +66,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_MUTANTS,
   ...BORDER_MUTANTS,
   ...SYNC_MUTANTS,
+  ...ADMIN_MUTANTS,
   ...ARCHIVE_MUTANTS,
   ...ISOLATION_MUTANTS,
 ];

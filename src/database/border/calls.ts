@@ -1,6 +1,12 @@
 // What the program's thread can ask of the replica's. All of it is plain data. The replica's thread only answers, apart
-// from `ProgramCalls`, so a program that is blocked has nothing pile up (B1).
-import type { ControlCalls, SentError, WithBuffers } from "../../library/for-products/threads.js";
+// from `CallsToProgram`, so a program that is blocked has nothing pile up (B1).
+import type {
+  ControlCalls,
+  MetricsText,
+  ProgramCalls,
+  SentError,
+  WithBuffers,
+} from "../../library/for-products/threads.js";
 import type { CheckedListenOptions } from "../../sql/api/listen-options.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import type { ServiceLimits } from "../../sql/hrana/service.js";
@@ -104,6 +110,11 @@ export interface SqlMeasurements {
   /** It is null while the replica has no file to read. */
   readonly fileBytes: number | null;
   readonly archiveAgeMs: number | undefined;
+}
+
+export interface CallsToProgram extends ProgramCalls {
+  /** For the admin port. */
+  scrape(): Promise<MetricsText>;
 }
 
 /** A call with an `id` can be aborted. */

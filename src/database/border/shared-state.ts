@@ -38,7 +38,15 @@ const Field = {
 const FIELDS = Object.keys(Field).length;
 
 /** The places of the 32-bit words. `sequence` counts the states that have been published. */
-const Word = { signsOfLife: 0, sequence: 1, rings: 2, turnActivity: 3, revokedTurns: 4, slots: 5 } as const;
+const Word = {
+  signsOfLife: 0,
+  sequence: 1,
+  rings: 2,
+  turnActivity: 3,
+  revokedTurns: 4,
+  killedTurn: 5,
+  slots: 6,
+} as const;
 const SLOT_WORDS = 2 * FIELDS;
 
 function slotOf(sequence: number): number {
@@ -90,13 +98,23 @@ export class SharedState {
     Atomics.add(this.words, Word.turnActivity, 1);
   }
 
-  /** This counts the turns of synchronous connections that were ended because they were idle. */
+  /** This counts the turns of synchronous connections that were ended because they were idle, or killed. */
   get revokedTurns(): number {
     return Atomics.load(this.words, Word.revokedTurns);
   }
 
   revokeTurn(): void {
     Atomics.add(this.words, Word.revokedTurns, 1);
+  }
+
+  /** What the last kill has raised `revokedTurns` to. */
+  get killedTurn(): number {
+    return Atomics.load(this.words, Word.killedTurn);
+  }
+
+  killTurn(): void {
+    Atomics.store(this.words, Word.killedTurn, this.revokedTurns + 1);
+    this.revokeTurn();
   }
 
   /** Only the replica's thread calls this. */

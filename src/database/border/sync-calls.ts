@@ -56,6 +56,8 @@ export interface SyncCalls {
   takeTurn(id: number, request: TurnRequest): Promise<GrantedTurn>;
   commit(id: number, sealed: Sealed): Promise<CommitStep>;
   commitPiece(id: number, piece: Piece): Promise<CommitStep>;
+  /** What the turn is running, for operators. */
+  noteStatement(id: number, sql: string): void;
   /** It has no effect on a turn that is over. */
   release(id: number): void;
   readBlocks(request: BlockRequest): BlockReply;

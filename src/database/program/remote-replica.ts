@@ -3,17 +3,17 @@
 import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
 import { Closed, OutcomeUnknown } from "../../library/for-products/errors.js";
-import type { ReplicaStatus } from "../../library/for-products/replicas.js";
+import type { MetricsRegistry, ReplicaStatus } from "../../library/for-products/replicas.js";
 import {
   type ChannelEnd,
-  type ProgramCalls,
   RemoteControl,
   type RemoteOptions,
+  scrape,
   ThreadPort,
   Waiters,
 } from "../../library/for-products/threads.js";
 import { queueMicrotask } from "../../runtime/timers.js";
-import type { ClockReading, ReplicaCalls } from "../border/calls.js";
+import type { CallsToProgram, ClockReading, ReplicaCalls } from "../border/calls.js";
 import { ERROR_CLASSES } from "../border/sent-pipeline.js";
 import type { SharedState } from "../border/shared-state.js";
 
@@ -35,6 +35,7 @@ export interface ReplicaHost {
 
 export interface RemoteReplicaOptions extends Omit<RemoteOptions, "port" | "onUpdate"> {
   readonly shared: SharedState;
+  readonly metrics?: MetricsRegistry | undefined;
   readClock(): ClockReading;
 }
 
@@ -42,7 +43,7 @@ export class RemoteReplica {
   readonly clock: Clock;
   readonly shared: SharedState;
   readonly remote: RemoteControl;
-  readonly port: ThreadPort<ProgramCalls, ReplicaCalls>;
+  readonly port: ThreadPort<CallsToProgram, ReplicaCalls>;
   /** They are woken by each update, and when the database begins to close. */
   readonly waiters: Waiters;
   readonly #host: ReplicaHost;
@@ -59,7 +60,12 @@ export class RemoteReplica {
     this.#host = host;
     this.waiters = new Waiters(clock);
     this.remote = new RemoteControl({ ...options, port: () => this.port, onUpdate: () => this.#onUpdate() });
-    this.port = new ThreadPort(host.end, this.remote.calls, {
+    const calls: CallsToProgram = {
+      ...this.remote.calls,
+      // The delivery may be taken within a synchronous call, and the program's own collectors may run SQL.
+      scrape: () => Promise.resolve(options.metrics).then(scrape),
+    };
+    this.port = new ThreadPort(host.end, calls, {
       // The rest of this turn may be spent on rendering a page.
       defer: queueMicrotask,
       errorClasses: ERROR_CLASSES,

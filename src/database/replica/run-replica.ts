@@ -13,7 +13,7 @@ import { nodePageMachine } from "./pages/node-machine.js";
 import { Pages } from "./pages/pages.js";
 import { watchRoom } from "./room-alarm.js";
 import { ProgramClock } from "./serving/program-clock.js";
-import { type PortToProgram, type ServedParts, serveProgram } from "./serving/serve-program.js";
+import { type Served, type ServedParts, serveProgram } from "./serving/serve-program.js";
 import { Sessions } from "./sessions/sessions.js";
 import { nodeInspector, nodeThreads } from "./workers/node-threads.js";
 
@@ -22,7 +22,7 @@ export function runReplica(
   setup: Setup,
   end: ChannelEnd,
   ownThread: Pick<ServedParts, "onEnvironment"> | null,
-): void {
+): Served["administered"] {
   const { replica: checked, sql, isLone, module } = setup;
   const isInMemory = checked.dataDir === IN_MEMORY;
   const programClock = new ProgramClock(NODE_PLATFORM.clock, setup.clock);
@@ -80,8 +80,9 @@ export function runReplica(
   const onClosing = (): void =>
     closing.abort(new Error("the database was closed before the file had been checked"));
   const shared = new SharedState(setup.words);
-  const program: PortToProgram = serveProgram(
-    { ...started, ...ownThread, sessions, shared, programClock, updates, onClosing },
+  const { program, administered }: Served = serveProgram(
+    { ...started, ...ownThread, sessions, shared, programClock, updates, onClosing, admin: checked.admin },
     end,
   );
+  return administered;
 }

@@ -76,3 +76,11 @@ export function timedOut(timeoutMs: number): SqlError {
 export function abandoned(): SqlError {
   return sqliteError(Code.INTERRUPT, "the statement was interrupted, because its client has gone");
 }
+
+/** It is not `SQLITE_BUSY`, after which the client would start the same work again. */
+export function killedByOperator(): SqlError {
+  return sqliteError(
+    Code.INTERRUPT,
+    "an operator has killed this statement or its transaction, which was rolled back",
+  );
+}

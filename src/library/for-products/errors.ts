@@ -11,6 +11,7 @@ export {
   CommandTooLarge,
   isBusy,
   NoSpace,
+  nullIfBusy,
   OutcomeUnknown,
   Overloaded,
   Unavailable,

@@ -1,6 +1,7 @@
 // What a product needs to run its replica in another thread than the program's. It loads no replica, so the program's
 // thread starts sooner.
 
+export { type CheckedAdmin, type MetricsText, scrape, withRegistry } from "../admin/admin-options.js";
 export { fillRegistry } from "../api/fill-registry.js";
 export { type LeaderWork, lead } from "../api/lead.js";
 export { pause } from "../api/waiting.js";

@@ -40,7 +40,7 @@ export function embeddedBackups<C, R, Q, A>(
   owner: () => Pick<BackupOwner, "dataDir" | "ledger">,
   snapshot: BackupPorts["snapshot"],
   medium?: BackupMedium,
-): Pick<ScheduledBackups, "alarms" | "stop"> & { archiveAgeMs(): number | undefined } {
+): Pick<ScheduledBackups, "alarms" | "stop"> & { archiveAgeMs(): number | undefined; lastAt(): number } {
   let backups: ScheduledBackups | undefined;
   let isStopped = false;
   const warn = (text: string): void => replica.report(text);
@@ -76,5 +76,10 @@ export function embeddedBackups<C, R, Q, A>(
   };
   void replica.waiters.until(() => !replica.isOpen || isWitness() || hasState()).then(begin);
   void replica.crashed.then(stop);
-  return { alarms: () => backups?.alarms() ?? [], archiveAgeMs: () => backups?.archiveAgeMs, stop };
+  return {
+    alarms: () => backups?.alarms() ?? [],
+    archiveAgeMs: () => backups?.archiveAgeMs,
+    lastAt: () => backups?.lastAt ?? 0,
+    stop,
+  };
 }

@@ -48,6 +48,7 @@ export const REPLICA_OPTIONS: readonly string[] = [
   "metrics",
   "tls",
   "secret",
+  "admin",
 ];
 
 type Given = Readonly<Record<string, unknown>>;

@@ -3,6 +3,7 @@
 // more; and "failed" is said only of what never has an effect (F17).
 
 import { assert } from "../../base/assert.js";
+import type { CallTotals } from "../../base/call-times.js";
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { isNoSpace } from "../../base/no-space.js";
@@ -250,6 +251,15 @@ export class Replica<C, R, Q, A> {
   /** How long this replica takes to execute what it hears to be chosen. Infinity until it has first caught up. */
   get lagMs(): number {
     return this.#running?.lag.ms ?? Number.POSITIVE_INFINITY;
+  }
+
+  get commandTimes(): CallTotals {
+    return this.#proposals.times;
+  }
+
+  /** That of its last hello; 0 if it is unknown. */
+  protocolVersionOf(peer: ReplicaId): number {
+    return this.#running?.protocolVersionOf(peer) ?? 0;
   }
 
   /** When a slow message to or from `peer` has last made progress. Until then, a missing answer meant nothing. */

@@ -163,13 +163,13 @@ export function otherReleaseText(self: ReplicaId, peer: Words, version: number):
   const releases =
     version > PROTOCOL_VERSION
       ? say`a newer release than ${replicaOf(self)}`
-      : say`${RELEASES.get(version) ?? "an old release"} and ${replicaOf(self)} a newer one`;
+      : say`${releaseOf(version, "an old release")} and ${replicaOf(self)} a newer one`;
   return say`${peer} runs ${releases}, and the two cannot work together: stop all ${REPLICA}s, then start all of them with the newer release`;
 }
 
 /** The first release that knows `version`. */
-export function releaseOf(version: number): string {
-  return RELEASES.get(version) ?? "the release of its peers";
+export function releaseOf(version: number, ifUnknown = "the release of its peers"): string {
+  return RELEASES.has(version) ? `Synod ${RELEASES.get(version)}` : ifUnknown;
 }
 
 /** Why a replica is refused that does not know `version`, which the cluster uses. */

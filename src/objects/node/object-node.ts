@@ -2,7 +2,9 @@
 
 /// <reference lib="esnext.disposable" preserve="true" />
 
+import { Agent, withAdminPort } from "../../library/for-products/admin.js";
 import { MemberRemoved } from "../../library/for-products/errors.js";
+import type { CheckedReplica } from "../../library/for-products/replicas.js";
 import {
   type EmbeddedParts,
   type EmbeddedReplica,
@@ -10,6 +12,7 @@ import {
   type ReplicaEvents,
   waitUntil,
 } from "../../library/for-products/replicas.js";
+import { scrape } from "../../library/for-products/threads.js";
 import { backlogOf } from "../machine/inspection.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types as CheckedTypes } from "../machine/object-type.js";
@@ -153,7 +156,7 @@ export function withObjects<Types extends ObjectTypes>(
 export function nodeOf<Types extends ObjectTypes>(
   replica: ObjectReplica,
   objects: Objects,
-  parts: EmbeddedParts,
+  parts: EmbeddedParts & Partial<Pick<CheckedReplica<never, never, never, never>, "admin" | "metrics">>,
   backups?: Pick<Control, "snapshot" | "close">,
 ): ObjectNode<Types> {
   const group = new Group(replica, objects);
@@ -189,5 +192,15 @@ export function nodeOf<Types extends ObjectTypes>(
   };
   const close = (): Promise<void> => backend.calls.close(control.close).finally(() => backups?.close());
   const snapshot: Control["snapshot"] = () => (backups ?? control).snapshot();
-  return withObjects({ ...control, ready, status, snapshot, close }, objects.types, backend);
+  const agent = new Agent(replica, parts.backups, async () => ({
+    alarms: status().alarms,
+    writes: backend.writes,
+  }));
+  const served = withAdminPort(parts.admin ?? null, {
+    control: { ...control, ready, status, snapshot, close },
+    agent: agent.calls,
+    logger: replica.options.logger,
+    metrics: () => scrape(parts.metrics),
+  });
+  return withObjects(served, objects.types, backend);
 }

@@ -1,5 +1,6 @@
 // The backend of a node with one shard: its own replica.
 
+import { CallTimes } from "../../base/call-times.js";
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Clock } from "../../base/clock.js";
 import { type ReadOptions, type WatchOptions, waitUntil } from "../../library/for-products/replicas.js";
@@ -20,6 +21,7 @@ const WAITING_BYTES = 64 << 20;
 export class OneShard implements Backend {
   readonly shards = 1;
   readonly calls: ToLeader;
+  readonly writes = new CallTimes();
   readonly #tasks: TasksToLeader;
   readonly #group: Group;
   readonly #watches: Watches;
@@ -27,7 +29,7 @@ export class OneShard implements Backend {
   constructor(group: Group) {
     this.#group = group;
     const { clock, requestTimeoutMs } = group.replica.options;
-    const options = { clock, requestTimeoutMs, memory: new MemoryLimit(WAITING_BYTES) };
+    const options = { clock, requestTimeoutMs, memory: new MemoryLimit(WAITING_BYTES), writes: this.writes };
     this.calls = new ToLeader(group, options);
     this.#tasks = new TasksToLeader(group, options);
     this.#watches = new Watches(group);

@@ -1,4 +1,5 @@
 // Puts a node with shards together: a router for the program's calls, a hub, and a host for the copies.
+import { Agent, type AgentCalls, type ProductReport } from "../../library/for-products/admin.js";
 import {
   type OwnOptions,
   type Platform,
@@ -25,7 +26,7 @@ import {
 } from "./placement/placement-group.js";
 import { Router } from "./routing/router.js";
 import type { ShardSettings } from "./shard-options.js";
-import { shardedNode } from "./sharded-node.js";
+import { reportOf, shardedNode } from "./sharded-node.js";
 
 /** Twice that of a replica. Requests go to the leaders, so none of them waits for a heartbeat. */
 const HEARTBEAT_MS = 100;
@@ -54,7 +55,10 @@ export interface Assembly<Types extends ObjectTypes = ObjectTypes> {
 export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<Types>): ObjectNode<Types> {
   const timing = timingOf(assembly);
   const checked = checkNode(assembly, timing);
-  const { hub, control } = startHub(assembly, timing, checked, () => closeAll(hosts));
+  const { hub, control, agent }: StartedHub = startHub(assembly, timing, checked, {
+    closeHosts: () => closeAll(hosts),
+    describe: async () => reportOf(control, router),
+  });
   const router = startRouter(assembly, timing, hub);
   const length = assembly.simulated?.hosts ?? 1;
   const hosts: Host[] = Array.from({ length }, (_, index) =>
@@ -64,6 +68,8 @@ export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<T
   return shardedNode(control, router, checked.objects.types, {
     ...assembly.replica,
     folders: assembly.folders,
+    admin: checked.placementGroup.admin,
+    agent,
   });
 }
 
@@ -124,12 +130,24 @@ export function checkNode(
   };
 }
 
+/** What the hub needs of the node's other parts, which may be in other threads. */
+interface OtherParts {
+  closeHosts(): Promise<unknown>;
+  describe(): Promise<ProductReport>;
+}
+
+interface StartedHub {
+  readonly hub: Hub;
+  readonly control: Control;
+  readonly agent: AgentCalls;
+}
+
 export function startHub(
   { folders, settings, simulated, program, replica }: Assembly,
   { platform, times }: Timing,
   { objects, placementGroup }: CheckedNode,
-  closeHosts: () => Promise<unknown>,
-): { hub: Hub; control: Control } {
+  { closeHosts, describe }: OtherParts,
+): StartedHub {
   const { ownEntries: entries, ownSum: sum } = objects;
   const { replaceAfterMs, threads: _, ...facts } = settings;
   const hub = new Hub({
@@ -147,7 +165,8 @@ export function startHub(
       driver: program.driver ?? builtInDriver("createNode"),
     },
   });
-  return { hub, control: hubControl(hub, closeHosts) };
+  const agent = new Agent(hub.placementGroup.replica, hub.placementGroup.backups, describe);
+  return { hub, control: hubControl(hub, closeHosts), agent: agent.calls };
 }
 
 function hubControl(hub: Hub, closeHosts: () => Promise<unknown>): Control {

@@ -2,7 +2,9 @@
 // group.
 
 import { join } from "node:path";
-import type { MetricsRegistry } from "../../library/for-products/replicas.js";
+import { type AgentCalls, type ProductReport, withAdminPort } from "../../library/for-products/admin.js";
+import type { Logger, MetricsRegistry } from "../../library/for-products/replicas.js";
+import { type CheckedAdmin, scrape } from "../../library/for-products/threads.js";
 import type { ObjectTypes } from "../machine/json-object.js";
 import type { Types } from "../machine/object-type.js";
 import { addBacklogMetrics } from "../node/metrics.js";
@@ -14,12 +16,25 @@ import type { Router } from "./routing/router.js";
 import { statusOf } from "./status.js";
 import { SHARD_WORDING } from "./wording.js";
 
+interface NodeParts {
+  readonly folders: Folders;
+  readonly dataDir: string;
+  readonly metrics?: MetricsRegistry | undefined;
+  readonly logger?: Logger | undefined;
+  readonly admin: CheckedAdmin | null;
+  readonly agent: AgentCalls;
+}
+
+export function reportOf(control: Control, { view, writes }: Router): ProductReport {
+  return { alarms: statusOf(control.status(), control.members(), view).alarms, writes };
+}
+
 /** `control.close` closes all but the router. */
 export function shardedNode<Given extends ObjectTypes>(
   control: Control,
   router: Router,
   types: Types,
-  { folders, dataDir, metrics }: { folders: Folders; dataDir: string; metrics?: MetricsRegistry | undefined },
+  { folders, dataDir, metrics, logger, admin, agent }: NodeParts,
 ): ObjectNode<Given> {
   let closing: Promise<void> | undefined;
   const close = (failure: Error | null): Promise<void> => {
@@ -33,21 +48,19 @@ export function shardedNode<Given extends ObjectTypes>(
     for (const add of [addShardMetrics, addBacklogMetrics])
       add(metrics, { status, isOpen: () => router.isOpen });
   const readiness = new Readiness(control, router, types, folders.list(join(dataDir, SHARDS_NAME)));
-  return withObjects(
-    {
-      ...control,
-      ready: (options) => readiness.ready(options),
-      status,
-      keepState: () => notWithShards("keepState", SHARD_WORDING.advice.keepState),
-      resetTime: () => notWithShards("resetTime", SHARD_WORDING.advice.resetTime),
-      changeQuorums: () =>
-        notWithShards("changeQuorums", "every shard uses majorities; set their size with the option copies"),
-      changePriority: () => notWithShards("changePriority", "the leaders are spread over all nodes"),
-      close: () => close(null),
-    },
-    types,
-    router,
-  );
+  const ofNode: Control = {
+    ...control,
+    ready: (options) => readiness.ready(options),
+    status,
+    keepState: () => notWithShards("keepState", SHARD_WORDING.advice.keepState),
+    resetTime: () => notWithShards("resetTime", SHARD_WORDING.advice.resetTime),
+    changeQuorums: () =>
+      notWithShards("changeQuorums", "every shard uses majorities; set their size with the option copies"),
+    changePriority: () => notWithShards("changePriority", "the leaders are spread over all nodes"),
+    close: () => close(null),
+  };
+  const served = withAdminPort(admin, { control: ofNode, agent, logger, metrics: () => scrape(metrics) });
+  return withObjects(served, types, router);
 }
 
 async function notWithShards(method: keyof Control, instead: string): Promise<never> {

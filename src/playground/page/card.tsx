@@ -18,7 +18,10 @@ export function Drawing({ label, children }: DrawingProps) {
 
 interface CardProps extends Omit<ComponentProps<"g">, "id" | "class"> {
   readonly class: string;
+  /** Its place in the ring, from 1 on. */
   readonly id: number;
+  /** What it is known by, if that is not its place. */
+  readonly number?: number;
   readonly replicas: number;
   /** What the replica does, at the top right. */
   readonly task: string;
@@ -27,7 +30,7 @@ interface CardProps extends Omit<ComponentProps<"g">, "id" | "class"> {
   readonly children?: ComponentChildren;
 }
 
-export function Card({ id, replicas, task, details, class: classes, children, ...rest }: CardProps) {
+export function Card({ id, number = id, replicas, task, details, class: classes, children, ...rest }: CardProps) {
   const { x, y } = placeOf(id, replicas);
   return (
     <g
@@ -38,7 +41,7 @@ export function Card({ id, replicas, task, details, class: classes, children, ..
       <rect class="halo" x="-5" y="-5" width={CARD.width + 10} height={CARD.height + 10} rx="14" />
       <rect class="face" width={CARD.width} height={CARD.height} rx="10" />
       <text class="number" x="10" y="25">
-        {id}
+        {number}
       </text>
       <text class="role" x={CARD.width - 10} y="22">
         {task}

@@ -1,7 +1,7 @@
 // The options of `listen`, and their checks. Types here name nothing of Node.js, whose types a program may lack.
 import type { HostPort } from "../../base/host-port.js";
 import { checkKnown } from "../../base/known-options.js";
-import { parseAddress, shown } from "../../library/for-products/files.js";
+import { checkToken, parseAddress, shown } from "../../library/for-products/files.js";
 
 export interface ListenOptions {
   /** `host:port`, such as `127.0.0.1:8080`. With port 0, the system chooses one. */
@@ -38,7 +38,6 @@ export interface CheckedListenOptions extends HostPort, Pick<ListenOptions, "tls
   readonly maxStreams: number;
 }
 
-export const LEAST_TOKEN_LENGTH = 16;
 /** An answer is one string, whose length V8 limits. Escapes can make a text six times as long. */
 export const MOST_ANSWER_BYTES = 80 << 20;
 
@@ -61,11 +60,7 @@ export function checkListenOptions(options: ListenOptions): CheckedListenOptions
     maxAnswerBytes = 32 << 20,
     maxStreams = 1000,
   } = options;
-  if (typeof authToken !== "string" || !isToken(authToken)) {
-    throw new TypeError(
-      `listen needs authToken, random text of at least ${LEAST_TOKEN_LENGTH} ASCII characters without spaces: make one with "openssl rand -hex 16"`,
-    );
-  }
+  checkToken("listen", authToken);
   if (tls !== undefined) checkKnown("the option tls of listen", tls, ["cert", "key"]);
   if (tls !== undefined && (!tls.cert || !tls.key))
     throw new TypeError("the option tls of listen needs both cert and key");
@@ -80,10 +75,6 @@ export function checkListenOptions(options: ListenOptions): CheckedListenOptions
     maxAnswerBytes: wholeNumber("maxAnswerBytes", maxAnswerBytes, MOST_ANSWER_BYTES),
     maxStreams: wholeNumber("maxStreams", maxStreams, 1_000_000),
   };
-}
-
-export function isToken(text: string): boolean {
-  return text.length >= LEAST_TOKEN_LENGTH && /^[!-~]+$/.test(text);
 }
 
 /** The URL must have no path, because clients disagree on how to append theirs to it. */

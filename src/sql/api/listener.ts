@@ -1,14 +1,13 @@
 // Serves the database on a port, for tools and for clients in other languages. Rule: nothing of a request is read
 // until its token has been checked.
-import { createHash, timingSafeEqual } from "node:crypto";
+
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
-import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
-import { createServer as createSecureServer } from "node:https";
+import type { IncomingMessage, RequestListener, Server } from "node:http";
 import type { AddressInfo } from "node:net";
 import { hostPortText } from "../../base/host-port.js";
 import { messageOf } from "../../base/thrown.js";
-import { clearTimeout, setTimeout } from "../../runtime/timers.js";
+import { closeHttpServer, httpServerOf } from "../../library/for-products/admin.js";
+import { hasToken } from "../../library/for-products/files.js";
 import type { Backend } from "../hrana/backend.js";
 import { HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
 import type { CheckedListenOptions, DatabaseListener } from "./listen-options.js";
@@ -16,8 +15,6 @@ import { sendPieces } from "./send-pieces.js";
 
 /** Connections beyond one for each stream, so that a client is told about that limit. */
 const SPARE_CONNECTIONS = 100;
-/** How long requests that are running may take once the listener is closed. */
-const CLOSE_MS = 1000;
 
 /** An option that programs do not have. The program `synod` adds routes with it, and renews certificates. */
 export const OWN_SERVER = Symbol("own server");
@@ -48,7 +45,8 @@ export async function listenFor(
 ): Promise<DatabaseListener> {
   const { replica } = backend;
   const { host, port, tls, maxStreams } = options;
-  const create = options[OWN_SERVER] ?? ((onRequest: RequestListener) => serverOf(tls, onRequest));
+  const create =
+    options[OWN_SERVER] ?? ((onRequest: RequestListener) => httpServerOf("listen", tls, onRequest));
   const server = create((request, response) => {
     const send = ({ status, body, large }: HttpAnswer): void => {
       // Otherwise the rest of a refused request would be read.
@@ -90,25 +88,9 @@ export async function listenFor(
   let closed: Promise<void> | undefined;
   const close = async (): Promise<void> => {
     service.close();
-    const timer = setTimeout(() => server.closeAllConnections(), CLOSE_MS);
-    await new Promise((resolve) => server.close(resolve));
-    clearTimeout(timer);
+    await closeHttpServer(server);
   };
   return { url: `${tls === undefined ? "http" : "https"}://${address}`, close: () => (closed ??= close()) };
-}
-
-function serverOf(tls: CheckedListenOptions["tls"], onRequest: RequestListener): Server {
-  if (tls === undefined) return createServer(onRequest);
-  const pemOf = (source: string | Uint8Array): Buffer =>
-    typeof source !== "string" || source.includes("-----BEGIN") ? Buffer.from(source) : readFileSync(source);
-  try {
-    return createSecureServer({ cert: pemOf(tls.cert), key: pemOf(tls.key) }, onRequest);
-  } catch (cause) {
-    throw new TypeError(
-      `the option tls of listen cannot be used (${messageOf(cause)}): give a certificate and its key, as PEM`,
-      { cause },
-    );
-  }
 }
 
 async function answerTo(
@@ -144,14 +126,4 @@ async function answerTo(
       `a request may have ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
     );
   return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString(), gone, true);
-}
-
-export function hasToken({ headers }: IncomingMessage, authToken: string): boolean {
-  const [, token = ""] = /^Bearer +(\S+)$/i.exec(headers.authorization ?? "") ?? [];
-  return timingSafeEqual(hashOf(token), hashOf(authToken));
-}
-
-/** Of equal length, whatever the text. */
-function hashOf(text: string): Buffer {
-  return createHash("sha256").update(text).digest();
 }

@@ -11,4 +11,6 @@ export const SqlTopic = {
   room: 31,
   /** To any member. Whether its program answers: see `database/replica/serving/program-watchdog.ts`. */
   program: 32,
+  /** To any member. For how long it has held the write lock: see `database/replica/sessions/lock-holds.ts`. */
+  lockHold: 33,
 } as const;

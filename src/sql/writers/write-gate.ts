@@ -1,13 +1,16 @@
 // When a replica may write: it has the write lock, has caught up, and no other has written during its exclusive work.
 import { assert } from "../../base/assert.js";
 import { waitUntil } from "../../library/for-products/replicas.js";
-import { busy, type SqlError } from "../queries/sql-error.js";
+import { busy, SqlError } from "../queries/sql-error.js";
 import type { SomeReplica } from "./some-replica.js";
 import { type HandedOver, type OwnReservation, WriteLock } from "./write-lock.js";
 
 export const NO_MAJORITY =
   "no majority agrees with the rows of this replica: start those that are down, or call keepState " +
   "after comparing the files, since this one may be the healthy one";
+
+/** A writer has waited in vain, although the cluster works. */
+export class LockTimeout extends SqlError {}
 
 /** Names a state of the database. Each commit leads to another. */
 type Position = number | string | bigint;
@@ -61,6 +64,9 @@ export class WriteGate {
   #exclusion: Exclusion | null = null;
   /** It settles when all exclusive work requested so far has ended. New work waits for it. */
   #lastExclusive: Promise<unknown> = Promise.resolve();
+  #exclusiveSince = 0;
+  /** Since when the present group or turn has been served. Between them, it is null. */
+  servingSince: number | null = null;
 
   constructor(access: GateAccess, timeoutMs: number, reservation?: OwnReservation) {
     this.#access = access;
@@ -77,6 +83,12 @@ export class WriteGate {
     return this.#exclusion !== null;
   }
 
+  /** For how long the present writer or exclusive work has had the lock. It is null if there is none. */
+  get heldMs(): number | null {
+    const since = this.isExclusive ? this.#exclusiveSince : this.servingSince;
+    return since === null || !this.lock.isHeld ? null : this.#access.replica.clock.now() - since;
+  }
+
   /** Until when a write that arrives now may wait. */
   deadline(): number {
     return this.#access.replica.clock.now() + this.#timeoutMs;
@@ -84,8 +96,11 @@ export class WriteGate {
 
   timedOut(): SqlError {
     if (this.#access.replica.areStatesDivided) return busy(NO_MAJORITY);
-    const reason = this.#access.replica.explain() || ": other transactions have kept the write lock";
-    return busy(`the database is locked, and nothing was written within ${this.#timeoutMs} ms${reason}`);
+    const text = `the database is locked, and nothing was written within ${this.#timeoutMs} ms`;
+    const reason = this.#access.replica.explain();
+    return reason === ""
+      ? new LockTimeout("SQLITE_BUSY", `${text}: other transactions have kept the write lock`)
+      : busy(text + reason);
   }
 
   /** Resolves with true once a trial is likely to count, or with false at the deadline. Call `lock.need` first. */
@@ -178,6 +193,7 @@ export class WriteGate {
       assert(this.#exclusion === null, "an exclusion ends before the next one begins");
       exclusion.expected = this.#access.position;
       this.#exclusion = exclusion;
+      this.#exclusiveSince = this.#access.replica.clock.now();
       await this.lock.reserve();
     } finally {
       endTurn();

@@ -176,6 +176,7 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
       return;
     }
     const [next] = this.queue;
+    this.#gate.servingSince = this.#replica.clock.now();
     if (!isReady) this.#expire();
     else if (next !== undefined && "mark" in next) {
       this.queue.shift();
@@ -185,6 +186,7 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
       if (this.mayBlock(next.batch)) await this.reserveLock();
       await this.writeGroup();
     }
+    this.#gate.servingSince = null;
   }
 
   protected putBack(group: readonly WaitingBatch<Batch, Outcomes>[]): void {

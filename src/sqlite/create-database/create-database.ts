@@ -20,8 +20,8 @@ import { sessionsOf } from "./sessions/sessions.js";
 import { statementBackend } from "./statement-backend.js";
 import { statementMigrator } from "./statement-migrator.js";
 
-/** Those of `createReplica`, without `machine`. `restore` also takes any SQLite file, as it is. */
-export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" | "storage"> {
+/** Those of `createReplica`, without `machine` and `admin`. `restore` also takes any SQLite file, as it is. */
+export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" | "storage" | "admin"> {
   /** A directory for this replica alone. Created if it does not exist. */
   readonly dataDir: string;
   /** What better-sqlite3 exports. Default: `node:sqlite`, which needs Node.js 22.16 or later. */
@@ -33,7 +33,7 @@ export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" |
 }
 
 const OPTIONS = [
-  ...REPLICA_OPTIONS.filter((name) => name !== "machine" && name !== "storage"),
+  ...REPLICA_OPTIONS.filter((name) => !["machine", "storage", "admin"].includes(name)),
   "driver",
   "busyTimeoutMs",
   "idleTransactionMs",

@@ -17,6 +17,7 @@ import { injects } from "../../search/current-run.js";
 import { checkLog, fileAtRest, untilMended } from "../machine-checks.js";
 import { Client, statementsIn } from "./client.js";
 import { checkIdleBorder } from "./idle-border.js";
+import { killWork } from "./killing-operator.js";
 import { NativeConnection } from "./native.js";
 import { hangProgram, killReplicaThread, stallPrograms } from "./program-faults.js";
 import { readRecently } from "./recent-reader.js";
@@ -141,7 +142,13 @@ async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void
     stage.maxAgeMs > 0
       ? world.holders.map((id) => readRecently(stage, new Client(stage, CLIENTS + id), id, () => isOver))
       : [];
-  await Promise.all([disturb(), stallPrograms(stage, () => isOver), ...readers, ...clients.map(work)]);
+  await Promise.all([
+    disturb(),
+    stallPrograms(stage, () => isOver),
+    killWork(stage, () => isOver),
+    ...readers,
+    ...clients.map(work),
+  ]);
 }
 
 /** For a while, workers die, and the leader keeps taking the lock away without telling its holder. */

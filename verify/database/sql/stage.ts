@@ -13,6 +13,7 @@ import { SimulatedThreads } from "../../../src/database/replica/workers/threads-
 import { SimulatedSync } from "../../../src/database/sync-for-tests.js";
 import type { InPlace } from "../../../src/database/tasks/in-place.js";
 import type { Ran, Run } from "../../../src/database/tasks/messages.js";
+import { killedByOperator } from "../../../src/database/tasks/signals.js";
 import { type Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import type { HranaService } from "../../../src/sql/hrana/service.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
@@ -125,7 +126,8 @@ export class Stage {
     const isExplained =
       OF_FAULTS.includes(code) ||
       (code === "SQLITE_FULL" && this.faults.hasFilledDisk) ||
-      (code === "SQLITE_INTERRUPT" && sql.includes(ENDLESS));
+      (code === "SQLITE_INTERRUPT" &&
+        (sql.includes(ENDLESS) || message.includes(killedByOperator().message)));
     assert.ok(
       (isExplained && !this.isCalm) || code === OWN_THREAD,
       `failsForReason: ${sql} gives ${code}: ${message}`,

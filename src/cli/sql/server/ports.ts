@@ -1,51 +1,65 @@
 // Opens the ports of `synod sql serve`: one for clients, and perhaps one for metrics.
 import { once } from "node:events";
-import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { messageOf } from "../../../base/thrown.js";
+import type { ServedDatabase } from "../../../database/open-database.js";
+import { answerRoute, type Caller, refuse } from "../../../library/admin/routes.js";
+import { hasToken } from "../../../library/node/network/tokens.js";
 import type { DatabaseListener, ListenOptions } from "../../../sql/api/listen-options.js";
-import { hasToken, OWN_SERVER, type OwnServer } from "../../../sql/api/listener.js";
+import { OWN_SERVER, type OwnServer } from "../../../sql/api/listener.js";
 import type { Credentials } from "../../../transport/tls/credentials.js";
 import { CommandFailed } from "../../failures.js";
 import { type HostUrl, listenHost } from "../../serve/urls.js";
 import { listenAddress, type SqlPlan } from "./plan.js";
-import { answerRoute, type Served } from "./routes.js";
 
 /** Load balancers keep an idle connection for a minute. If we closed it first, a request could be lost on it. */
 const KEEP_ALIVE_MS = 75_000;
 const MOST_MONITORS = 100;
 
+export interface Tokens {
+  readonly client: string;
+  readonly admin: string | undefined;
+}
+
+function callerOf(request: IncomingMessage, { client, admin }: Tokens): Caller {
+  if (hasToken(request, client)) return "client";
+  return admin !== undefined && hasToken(request, admin) ? "admin" : "stranger";
+}
+
 export async function listenForClients(
-  served: Served,
+  database: ServedDatabase,
   plan: SqlPlan,
-  authToken: string,
+  tokens: Tokens,
   credentials: Credentials | undefined,
 ): Promise<DatabaseListener> {
+  const administered = await database.administered();
   const options: ListenOptions & OwnServer = {
     address: listenAddress(plan.clientUrl),
     url: plan.advertisedUrl,
-    authToken,
+    authToken: tokens.client,
     maxStreams: plan.maxStreams,
     [OWN_SERVER]: (answerSql) =>
       serverOf(credentials, (request, response) => {
-        const caller = hasToken(request, authToken) ? "client" : "stranger";
-        if (!answerRoute(served, caller, request, response)) answerSql(request, response);
+        const caller = callerOf(request, tokens);
+        if (!answerRoute(administered, caller, request, response)) answerSql(request, response);
       }),
   };
-  return served.database.listen(options).catch((error: unknown) => {
+  return database.listen(options).catch((error: unknown) => {
     throw new CommandFailed(`--listen-client-urls: ${messageOf(error)}`);
   });
 }
 
 /** The port stays open until the process exits. */
 export async function listenForMonitors(
-  served: Served,
+  database: ServedDatabase,
   url: HostUrl,
   credentials: Credentials | undefined,
 ): Promise<void> {
+  const administered = await database.administered();
   const server = serverOf(url.isSecure ? credentials : undefined, (request, response) => {
-    if (!answerRoute(served, "monitor", request, response))
-      response.writeHead(404).end("this port serves /livez, /readyz, /status and /metrics\n");
+    if (!answerRoute(administered, "monitor", request, response))
+      refuse(response, 404, "this port serves /livez, /readyz, /status and /metrics");
   });
   server.maxConnections = MOST_MONITORS;
   await once(server.listen(url.port, listenHost(url)), "listening").catch((error: unknown) => {

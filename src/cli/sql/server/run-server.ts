@@ -6,7 +6,7 @@ import { isForeseen } from "../../../base/thrown.js";
 import { openServedDatabase } from "../../../database/open-database.js";
 import { MemberRemoved } from "../../../library/replica/members/member-error.js";
 import { processRegistry } from "../../../server/etcd/metrics/process-registry.js";
-import { CommandFailed, explained, REMOVED_STATUS } from "../../failures.js";
+import { CommandFailed, explained, REMOVED_STATUS, UsageError } from "../../failures.js";
 import { makeExitCertain } from "../../serve/certain-exit.js";
 import { isJsonLog, printReady } from "../../serve/log-output.js";
 import { logFailure, openLogger } from "../../serve/logger.js";
@@ -15,9 +15,9 @@ import { logFormatOf, logLevelOf } from "../../serve/serve-plan.js";
 import type { AllSettings } from "../../serve/settings-sources.js";
 import { stopAsked } from "../../serve/signals.js";
 import { Systemd } from "../../serve/systemd.js";
-import { readToken } from "../token.js";
+import { optionalToken, readToken } from "../token.js";
 import { planServer, type SqlPlan } from "./plan.js";
-import { listenForClients, listenForMonitors } from "./ports.js";
+import { listenForClients, listenForMonitors, type Tokens } from "./ports.js";
 import { orStandard } from "./settings.js";
 import { readStandIn } from "./stand-in.js";
 
@@ -26,14 +26,14 @@ export async function runServer(settings: AllSettings): Promise<void> {
   const logFormat = logFormatOf(settings.get("log-format"));
   try {
     const plan = planServer(settings, process.env, await readStandIn(settings));
-    const token = readToken(settings.get("token-file")?.text);
+    const tokens = readTokens(settings);
     const logger = await openLogger({
       name,
       logFormat,
       logLevel: logLevelOf(orStandard(settings, "log-level")),
     });
     for (const text of plan.warnings) logger.warn({}, text);
-    await serve(plan, token, logger);
+    await serve(plan, tokens, logger);
     logger.info({}, "stopped");
   } catch (error) {
     const failure = failureOf(explained(error));
@@ -42,7 +42,16 @@ export async function runServer(settings: AllSettings): Promise<void> {
   }
 }
 
-async function serve(plan: SqlPlan, token: string, logger: Logger): Promise<void> {
+function readTokens(settings: AllSettings): Tokens {
+  const client = readToken(settings.get("token-file")?.text);
+  const admin = optionalToken(settings.get("admin-token-file")?.text, "SYNOD_ADMIN_TOKEN");
+  if (admin !== client) return { client, admin };
+  throw new UsageError(
+    'the admin token must differ from that of clients, or each of them could remove replicas: make another with "openssl rand -hex 16"',
+  );
+}
+
+async function serve(plan: SqlPlan, tokens: Tokens, logger: Logger): Promise<void> {
   const stop = stopAsked();
   await makeExitCertain().catch((error) => logger.debug({ error }, "cannot exit without Node.js's cleanup"));
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
@@ -58,9 +67,8 @@ async function serve(plan: SqlPlan, token: string, logger: Logger): Promise<void
   };
   try {
     // The ports open first, so that probes get answers while the replica waits for the others.
-    const served = { database, metrics };
-    const listener = await listenForClients(served, plan, token, clients?.credentials);
-    if (plan.metricsUrl) await listenForMonitors(served, plan.metricsUrl, clients?.credentials);
+    const listener = await listenForClients(database, plan, tokens, clients?.credentials);
+    if (plan.metricsUrl) await listenForMonitors(database, plan.metricsUrl, clients?.credentials);
     const reason = await Promise.race([stop, run()]);
     logger.info({ reason }, "shutting down");
     void systemd.stopping();

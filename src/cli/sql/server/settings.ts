@@ -22,6 +22,7 @@ export const SQL_SETTINGS: readonly Setting[] = [
     "in place of --data-dir: that of a stopped application, whose replica this then runs",
   ),
   own("token-file", "file", "file with the token that clients need"),
+  own("admin-token-file", "file", "file with the token for synod admin, in place of SYNOD_ADMIN_TOKEN"),
   own("listen-client-urls", "url", "URL to listen on for clients", "http://localhost:8080"),
   own(
     "advertise-client-urls",

@@ -1,4 +1,5 @@
 // Runs one statement of a synchronous connection on a view, within its time limit, and measures it.
+
 import { orError, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Conditions, Connection, Execution } from "../../engine/connection.js";
 import type { StatementKind } from "../../engine/statement-kind.js";
@@ -6,6 +7,7 @@ import { Draft, type View } from "../../engine/views.js";
 import { timedOut } from "../../tasks/signals.js";
 import type { LocalConnection } from "./local-connection.js";
 import type { SyncContext } from "./sync-context.js";
+import type { WriteTurn } from "./write-turn.js";
 
 export interface SqlText {
   readonly sql: string;
@@ -23,13 +25,15 @@ export class StatementRunner implements Conditions {
   readonly #context: SyncContext;
   #deadline = 0;
   #isInTurn = false;
+  /** The running statement, if the loss of its turn ends it. A ROLLBACK has to run even then. */
+  #sqlInTurn: string | null = null;
   readonly local: LocalConnection;
   readonly mode = "ordinary";
   readonly mostBytes = Number.POSITIVE_INFINITY;
   readonly doubleQuotedText: boolean;
   readonly barredFromSchema = { get: (name: string) => this.#refusalInSchema(name) };
-  /** As of the latest turn. */
-  barredByReplica: ReadonlyMap<string, string> | undefined;
+  /** The latest one, which may be over. */
+  turn: WriteTurn | undefined;
   /** How many rows the last statement has changed, and the last rowid of the connection after it. */
   changes = 0;
   rowid = 0n;
@@ -48,7 +52,10 @@ export class StatementRunner implements Conditions {
   interruption(): SqlError | null {
     const { host, program } = this.#context;
     this.showActivity();
-    return host.now() > this.#deadline && !program.exclusive.isRunning
+    const now = host.now();
+    const revocation = this.#followTurn(now);
+    if (revocation !== null) return revocation;
+    return now > this.#deadline && !program.exclusive.isRunning
       ? timedOut(host.options.statementTimeoutMs)
       : null;
   }
@@ -57,6 +64,7 @@ export class StatementRunner implements Conditions {
     const { host, program } = this.#context;
     const { local } = this;
     const startedAt = this.startClock(view);
+    if (this.#isInTurn && kind !== "rollback") this.#sqlInTurn = sql;
     const outcome = local.use(view, (connection) => {
       const { handle, values } = connection;
       const changesRows = orError(() => connection.perform(sql, this, execution));
@@ -68,8 +76,19 @@ export class StatementRunner implements Conditions {
       }
       return changesRows instanceof SqlError ? changesRows : null;
     });
-    if (!this.needsLock) program.quickReads.observations.noteStatement(sql, host.now() - startedAt);
-    return outcome;
+    if (this.needsLock) return outcome;
+    const now = host.now();
+    program.quickReads.observations.noteStatement(sql, now - startedAt);
+    const revocation = this.#followTurn(now);
+    // The snapshot of a revoked turn is gone, which may be what the statement has failed on.
+    return outcome && (revocation ?? outcome);
+  }
+
+  /** Names the running statement to its turn, and returns the error if that has been revoked. */
+  #followTurn(now: number): SqlError | null {
+    if (this.#sqlInTurn === null || this.turn === undefined) return null;
+    this.turn.noteStatement(this.#sqlInTurn, now);
+    return this.turn.revocation;
   }
 
   /** For work that is not a whole statement. */
@@ -87,6 +106,7 @@ export class StatementRunner implements Conditions {
     this.local.functions.failure = null;
     this.#deadline = now + host.options.statementTimeoutMs;
     this.#isInTurn = view instanceof Draft;
+    this.#sqlInTurn = null;
     this.showActivity();
     return now;
   }
@@ -110,7 +130,7 @@ export class StatementRunner implements Conditions {
 
   /** Y5. */
   #refusalInSchema(name: string): string | undefined {
-    if (this.local.isBuiltIn(name)) return this.barredByReplica?.get(name);
+    if (this.local.isBuiltIn(name)) return this.turn?.barredFromSchema?.get(name);
     return `the schema can use only built-in functions, which all connections, replicas and backups have: correct the name ${name}(), or store your function's result in a column`;
   }
 }

@@ -2,13 +2,7 @@
 // Rule: once a transaction is lost behind the program's back, its statements fail until the program ends it too.
 // As in `lasting-connection.ts`, every COMMIT ends the transaction, which has the cluster's write lock.
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
-import {
-  afterPartOfScript,
-  busy,
-  idleForTooLong,
-  lostCommit,
-  SqlError,
-} from "../../../sql/queries/sql-error.js";
+import { afterPartOfScript, busy, lostCommit, SqlError } from "../../../sql/queries/sql-error.js";
 import { Code, sqliteError } from "../../engine/codes.js";
 import type { Connection, Execution } from "../../engine/connection.js";
 import type { Prepared } from "../../engine/prepared.js";
@@ -210,10 +204,10 @@ export class SyncSession {
   #noticeLosses(): void {
     const transaction = this.#transaction;
     if (transaction === null || !("view" in transaction)) return;
-    const { replica, host } = this.#context;
+    const { replica } = this.#context;
     if (!replica.takesCalls) this.#abort(sqlErrorOf(replica.closedError()));
-    else if (transaction.kind === "writing" && transaction.turn.isRevoked)
-      this.#abort(idleForTooLong(host.options.idleTransactionMs));
+    else if (transaction.kind === "writing" && transaction.turn.revocation !== null)
+      this.#abort(transaction.turn.revocation);
     else if (!this.#local.isInTransaction)
       this.#abort(busy("SQLite has failed, and the transaction was rolled back: run it again"));
   }
@@ -356,7 +350,7 @@ export class SyncSession {
 
   *#takeTurn(isConfirmed: boolean, timeoutMs = this.#timeoutMs): Steps<Writing> {
     const turn = yield* WriteTurn.take(this.#context, timeoutMs, isConfirmed);
-    this.runner.barredByReplica = turn.barredFromSchema;
+    this.runner.turn = turn;
     const { values, hasTemporaryObjects } = this.#local;
     return { kind: "writing", view: turn.draft, turn, before: { values, hasTemporaryObjects } };
   }

@@ -1,11 +1,16 @@
 // A writer's turn in the program's thread: a draft on top of what the replica has granted, and its commit.
+import { idleForTooLong, type SqlError } from "../../../sql/queries/sql-error.js";
 import { stateAfter } from "../../blocks/changes/links.js";
 import { Overlay } from "../../blocks/changes/overlay.js";
 import type { GrantedTurn } from "../../border/sync-calls.js";
 import { errorOfFile } from "../../engine/handle.js";
 import { Draft } from "../../engine/views.js";
+import { killedByOperator } from "../../tasks/signals.js";
 import type { SyncContext } from "./sync-context.js";
 import { ask, type Steps } from "./waits.js";
+
+/** A turn names its statement at most this often, so that a short one sends no further message. */
+const NOTE_INTERVAL_MS = 200;
 
 export class WriteTurn {
   readonly #context: SyncContext;
@@ -14,6 +19,8 @@ export class WriteTurn {
   readonly #revokedBefore: number;
   /** The replica's thread has ended it. */
   #isOver = false;
+  /** When it has begun, or last named its statement. */
+  #notedAt: number | undefined;
   readonly draft: Draft;
   readonly barredFromSchema: GrantedTurn["barredFromSchema"];
 
@@ -51,9 +58,21 @@ export class WriteTurn {
     context.pins.noteUse();
   }
 
-  /** It has been idle for too long. */
-  get isRevoked(): boolean {
-    return this.#context.replica.shared.revokedTurns !== this.#revokedBefore;
+  /** It is null unless the turn has been idle for too long, or was killed. */
+  get revocation(): SqlError | null {
+    const { replica, host } = this.#context;
+    if (replica.shared.revokedTurns === this.#revokedBefore) return null;
+    const isKilled = replica.shared.killedTurn === this.#revokedBefore + 1;
+    return isKilled ? killedByOperator() : idleForTooLong(host.options.idleTransactionMs);
+  }
+
+  noteStatement(sql: string, now: number): void {
+    this.#notedAt ??= now;
+    if (now < this.#notedAt + NOTE_INTERVAL_MS) return;
+    this.#notedAt = now;
+    const { port } = this.#context.replica;
+    port.tell("noteStatement", this.#id, sql);
+    port.flush();
   }
 
   /** Returns true once the draft and all beneath it are applied, and false if it never will be. */

@@ -41,10 +41,10 @@ export class BoundedWaits {
       }
       await pause(replica, RETRY_MS);
     } while (clock.now() < deadline);
-    await this.checkMajority();
+    const [holder] = await Promise.all([this.#context.lockHolds.explain(), this.checkMajority()]);
     this.failWithoutMajority();
     throw busy(
-      `database is locked: nothing was written within the timeout of ${timeoutMs} ms${replica.explain()}`,
+      `database is locked: nothing was written within the timeout of ${timeoutMs} ms${replica.explain() || holder}`,
     );
   }
 

@@ -1,7 +1,7 @@
 // B4: a program that hangs gives up what it holds, although its replica goes on. The watchdog counts checks and not
 // time, so that a process which was paused as a whole does not seem to hang.
 import { every } from "../../../base/wait.js";
-import { isBusy } from "../../../library/for-products/errors.js";
+import { nullIfBusy } from "../../../library/for-products/errors.js";
 import { SqlTopic } from "../../../sql/writers/topics.js";
 import type { SharedState } from "../../border/shared-state.js";
 import type { PageReplica } from "../pages/machine.js";
@@ -87,9 +87,4 @@ export class ProgramWatchdog {
     const answer = await this.#replica.askMember(peer, SqlTopic.program, new Uint8Array(0)).catch(nullIfBusy);
     return answer?.[0] ?? Fitness.silent;
   }
-}
-
-function nullIfBusy(error: unknown): null {
-  if (isBusy(error)) return null;
-  throw error;
 }

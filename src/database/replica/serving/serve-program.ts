@@ -3,24 +3,26 @@
 
 import { assert } from "../../../base/assert.js";
 import { inTime } from "../../../base/wait.js";
+import { type Administered, withAdminPort } from "../../../library/for-products/admin.js";
 import { type EmbeddedParts, embed } from "../../../library/for-products/replicas.js";
 import {
   type ChannelEnd,
+  type CheckedAdmin,
   ControlServer,
-  type ProgramCalls,
   ThreadPort,
   type Updates,
 } from "../../../library/for-products/threads.js";
 import { queueMicrotask } from "../../../runtime/timers.js";
 import type { ServiceLimits } from "../../../sql/hrana/service.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
-import type { Refreshed, ReplicaCalls } from "../../border/calls.js";
+import type { CallsToProgram, Refreshed, ReplicaCalls } from "../../border/calls.js";
 import type { SharedState } from "../../border/shared-state.js";
 import { type PageReplica, storeOf } from "../pages/machine.js";
 import type { Context } from "../sessions/context.js";
 import { nextChange } from "../sessions/next-change.js";
 import { prismaMigrator } from "../sessions/prisma-migrator.js";
 import type { Sessions } from "../sessions/sessions.js";
+import { administeredDatabase } from "./administration.js";
 import { ExclusiveRuns } from "./exclusive-runs.js";
 import type { ProgramClock } from "./program-clock.js";
 import { ProgramWatchdog } from "./program-watchdog.js";
@@ -39,15 +41,21 @@ export interface ServedParts extends EmbeddedParts {
   readonly shared: SharedState;
   readonly programClock: ProgramClock;
   readonly updates: Updates;
+  readonly admin: CheckedAdmin | null;
   /** For `database.fetch`. Tests have lower ones. */
   readonly limits?: ServiceLimits | undefined;
   readonly onEnvironment?: ReplicaCalls["noteEnvironment"] | undefined;
   onClosing?(): void;
 }
 
-export type PortToProgram = ThreadPort<ReplicaCalls, ProgramCalls>;
+type PortToProgram = ThreadPort<ReplicaCalls, CallsToProgram>;
 
-export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram {
+export interface Served {
+  readonly program: PortToProgram;
+  readonly administered: Administered;
+}
+
+export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
   const { replica, sessions, shared, programClock, updates } = parts;
   const { context } = sessions;
   const embedded = embed(replica, parts);
@@ -55,7 +63,12 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
     const found = embedded.status();
     return { ...found, alarms: [...found.alarms, ...context.alarms, ...(storeOf(replica)?.alarms ?? [])] };
   };
-  const control = new ControlServer({ ...embedded, status }, updates, replica.clock);
+  const administered = administeredDatabase(
+    { ...embedded, status },
+    { ...parts, context, scrapeProgram: () => port.ask("scrape") },
+  );
+  const controlled = withAdminPort(parts.admin, administered);
+  const control = new ControlServer(controlled, updates, replica.clock);
   const publisher = new Publisher({ replica, context, shared, programClock, updates });
   const watchdog = new ProgramWatchdog(replica, context, shared);
   const services = new Services(sessions, parts.limits);
@@ -82,7 +95,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
     exclusive.close();
     sync.close();
     try {
-      await Promise.all([context.threads.close(), embedded.close(), services.closeListeners()]);
+      await Promise.all([context.threads.close(), controlled.close(), services.closeListeners()]);
     } finally {
       await inTime(replica.clock, LAST_ANSWERS_MS, running.untilNone());
       services.releaseAnswers();
@@ -146,7 +159,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): PortToProgram
     afterDelivery: () => shared.ring(),
   });
   control.start(port);
-  return port;
+  return { program: port, administered };
 }
 
 async function refresh(context: Context, needsAccess: boolean): Promise<Refreshed> {

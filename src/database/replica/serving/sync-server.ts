@@ -30,6 +30,10 @@ export class SyncServer {
     takeTurn: (id, request) => this.#releasingOnFailure(id, () => this.#takeTurn(id, request)),
     commit: (id, sealed) => this.#continueCommit(id, (turn) => turn.commit(sealed)),
     commitPiece: (id, piece) => this.#continueCommit(id, (turn) => turn.commitPiece(piece)),
+    noteStatement: (id, sql) => {
+      const turn = this.#turns.get(id);
+      if (turn !== undefined) turn.sql = sql;
+    },
     release: (id) => this.#release(id),
     readBlocks: (request) => replyTo(request, this.#context.pages),
   };

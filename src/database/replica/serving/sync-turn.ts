@@ -1,4 +1,5 @@
 // A writer's turn whose SQL runs in the program's thread.
+
 import { assert } from "../../../base/assert.js";
 import { every, repeat } from "../../../base/wait.js";
 import { isBusy } from "../../../library/for-products/errors.js";
@@ -7,7 +8,9 @@ import { busy, clientHasGone, idleForTooLong } from "../../../sql/queries/sql-er
 import type { Piece } from "../../blocks/changes/overlay.js";
 import type { SharedState } from "../../border/shared-state.js";
 import type { CommitStep, Sealed, TurnRequest } from "../../border/sync-calls.js";
+import { killedByOperator } from "../../tasks/signals.js";
 import { Attempt, Skipped } from "../sessions/attempt.js";
+import type { Killable } from "../sessions/open-work.js";
 import type { Sessions } from "../sessions/sessions.js";
 import { isVersionKnown, untilVersionIsKnown } from "../sessions/vector-gate.js";
 import type { BoundedWaits } from "./bounded-waits.js";
@@ -25,7 +28,7 @@ export interface TurnParts {
   readonly waits: BoundedWaits;
 }
 
-export class SyncTurn {
+export class SyncTurn implements Killable {
   readonly #parts: TurnParts;
   readonly #request: TurnRequest;
   #endTurn: (() => void) | null = null;
@@ -37,11 +40,16 @@ export class SyncTurn {
   /** This answers the program's call that waits. */
   #answer: (step: CommitStep) => void = () => {};
   #awaitedPiece: { resolve(piece: Piece): void; reject(error: Error): void } | null = null;
+  #isKilled = false;
+  readonly #askedAt: number;
   isGone = false;
+  /** The program names its statement only once the turn has lasted a while. */
+  sql = "";
 
   constructor(parts: TurnParts, request: TurnRequest) {
     this.#parts = parts;
     this.#request = request;
+    this.#askedAt = parts.sessions.context.replica.clock.now();
   }
 
   /** As a `TurnHolder`. */
@@ -52,14 +60,20 @@ export class SyncTurn {
   /** If this rejects, call `release`, which withdraws the request. */
   async begin(): Promise<Attempt> {
     const { sessions, waits } = this.#parts;
-    await waits.within(this.#request.timeoutMs, () => this.#unlessOwnThreadHolds(this.#takeTurn()));
-    if (this.isGone) throw clientHasGone();
+    sessions.context.openWork.add(this, this.#askedAt);
+    try {
+      await waits.within(this.#request.timeoutMs, () => this.#unlessOwnThreadHolds(this.#takeTurn()));
+      if (this.isGone) throw clientHasGone();
+    } catch (error) {
+      throw this.#isKilled ? killedByOperator() : error;
+    }
     this.#attempt = new Attempt(sessions.context);
     this.#watchIdleness();
     return this.#attempt;
   }
 
   commit(sealed: Sealed): Promise<CommitStep> {
+    if (this.#isKilled) throw killedByOperator();
     if (this.isGone) throw idleForTooLong(this.#parts.sessions.context.timeouts.idleTransactionMs);
     this.#stopIdleChecks();
     this.#committing = this.#finish(sealed);
@@ -70,6 +84,26 @@ export class SyncTurn {
     assert(this.#awaitedPiece !== null, "the program sends a piece only when it is asked for one");
     this.#awaitedPiece.resolve(piece);
     return this.#nextStep();
+  }
+
+  describeWork(): ReturnType<Killable["describeWork"]> {
+    const state = this.#attempt === null ? "waiting" : "running";
+    return {
+      origin: "connectSync",
+      state,
+      isTransaction: true,
+      hasLock: this.#endTurn !== null,
+      sql: this.sql,
+    };
+  }
+
+  /** The other writers go on at once, even if the program's thread hangs. */
+  async kill(): Promise<boolean> {
+    if (this.#committing !== null) return false;
+    this.#isKilled = true;
+    if (this.#attempt !== null) this.#parts.shared.killTurn();
+    this.release();
+    return true;
   }
 
   /** A commit that has all its pieces goes on. */
@@ -169,6 +203,7 @@ export class SyncTurn {
           { isFollowed: false, leave: () => this.#leave() },
           { signal, nextPiece: () => this.#nextPiece() },
         );
+      if (sealed.changes !== null) sessions.context.writes.add(clock.now() - this.#askedAt);
       return "applied";
     } catch (error) {
       this.#end();
@@ -183,6 +218,7 @@ export class SyncTurn {
   }
 
   #end(): void {
+    this.#parts.sessions.context.openWork.delete(this);
     this.#stopIdleChecks();
     this.#attempt?.end();
     this.#leave();

@@ -1,4 +1,5 @@
 // What all sessions of a replica share.
+import { CallTimes } from "../../../base/call-times.js";
 import { WitnessMachine, waitUntil } from "../../../library/for-products/replicas.js";
 import { busy, refused, type SqlError } from "../../../sql/queries/sql-error.js";
 import type { SomeReplica } from "../../../sql/writers/some-replica.js";
@@ -14,6 +15,8 @@ import type { ThreadPlatform } from "../workers/port.js";
 import type { ThreadContext } from "../workers/thread.js";
 import { ThreadPool } from "../workers/thread-pool.js";
 import { Freshness } from "./freshness.js";
+import { LockHolds } from "./lock-holds.js";
+import { OpenWork } from "./open-work.js";
 
 const LONG_MIGRATION =
   "a statement in exclusively() has run for longer than statementTimeoutMs, and all writers wait for it: if it is stuck, restart this process";
@@ -45,6 +48,10 @@ export class Context implements GateAccess {
   /** It settles when the reads that have found no memory have had their turns. */
   readsWithoutMemory: Promise<unknown> = Promise.resolve();
   readonly observations = new Observations();
+  /** The calls that have committed something, with their wait for the lock. */
+  readonly writes = new CallTimes();
+  readonly openWork: OpenWork = new OpenWork(this);
+  readonly lockHolds: LockHolds;
   /** These streams are about to get their first temporary objects, and already count towards the limit on those. */
   readonly futureTenants = new Set<number>();
   /** The database's status shows these messages. Whoever raises one deletes it when it no longer applies. */
@@ -72,6 +79,7 @@ export class Context implements GateAccess {
     this.timeouts = timeouts;
     this.chain = pages.chain;
     this.gate = new WriteGate(this, timeouts.busyTimeoutMs);
+    this.lockHolds = new LockHolds(this);
     this.memory = timeouts.memory ?? new MemoryBudget(Number.POSITIVE_INFINITY);
     const forThreads: ThreadContext = {
       platform,

@@ -122,7 +122,7 @@ export class LastingConnection {
       ? [await this.#control(queries[0]!, kind)]
       : await session.runSome(queries, MOST_ANSWER_BYTES);
     this.#isInterruptible = false;
-    session.isGone = false;
+    session.isAbandoned = false;
     // No pool would replace this connection, so it goes on once its client knows.
     if (outcomes.at(-1) instanceof TemporaryObjectsLost) session.forgetTemporaryObjects();
     return outcomes;

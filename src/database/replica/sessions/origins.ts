@@ -1,6 +1,8 @@
 // Where a session comes from, and what follows from that.
 
 export interface OriginPolicy {
+  /** What operators know it by. */
+  readonly label: string;
   /**
    * When its statements have no time limit. Exclusive work may use the database's own fetch, and nothing tells those
    * calls from the program's others.
@@ -26,6 +28,7 @@ export interface OriginPolicy {
 
 /** A stream of this process. */
 const PROGRAM: OriginPolicy = {
+  label: "fetch",
   unlimited: "besideExclusiveWork",
   idleTimeout: "always",
   mayReadRecent: true,
@@ -40,12 +43,13 @@ const PROGRAM: OriginPolicy = {
 export const POLICIES = {
   program: PROGRAM,
   /** A stream of a listener. */
-  port: { ...PROGRAM, unlimited: "never", mayReadRecent: false, needsProgram: false },
+  port: { ...PROGRAM, label: "port", unlimited: "never", mayReadRecent: false, needsProgram: false },
   /** A stream of a listener whose sockets are in the program's thread. */
-  relayedPort: { ...PROGRAM, unlimited: "never", mayReadRecent: false },
+  relayedPort: { ...PROGRAM, label: "port", unlimited: "never", mayReadRecent: false },
   /** The one connection of exclusive work. */
   migrator: {
     ...PROGRAM,
+    label: "exclusively",
     unlimited: "always",
     idleTimeout: "never",
     mayReadRecent: false,
@@ -54,6 +58,7 @@ export const POLICIES = {
   /** A connection of `database.sqlite3`. */
   lasting: {
     ...PROGRAM,
+    label: "sqlite3",
     idleTimeout: "unlessUnlimited",
     defersBegin: true,
     confirmsEachResult: true,

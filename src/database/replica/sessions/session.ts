@@ -9,6 +9,7 @@ import type { Description } from "../../../sql/hrana/responses.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { NO_RESULT, type Outcome, unpacked } from "../../../sql/queries/results.js";
 import { busy, clientHasGone, idleForTooLong, SqlError } from "../../../sql/queries/sql-error.js";
+import { LockTimeout } from "../../../sql/writers/write-gate.js";
 import type { Snapshot } from "../../blocks/blocks.js";
 import type { QuickAttempt } from "../../border/calls.js";
 import type { Mode } from "../../engine/connection.js";
@@ -22,10 +23,12 @@ import {
   type StatementKind,
 } from "../../engine/statement-kind.js";
 import { type StreamValues, withForeignKeys } from "../../engine/stream-values.js";
-import { errorOf, type Form, type Task, type TaskResult } from "../../tasks/messages.js";
+import { errorOf, type Form, failureOf, type Task, type TaskResult } from "../../tasks/messages.js";
 import { plainQuery } from "../../tasks/runner.js";
+import { killedByOperator } from "../../tasks/signals.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
 import type { Context } from "./context.js";
+import type { Killable } from "./open-work.js";
 import { type Origin, type OriginPolicy, POLICIES } from "./origins.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
 import { type MemoryWait, readAnywhere, readOn } from "./reading.js";
@@ -58,7 +61,7 @@ type Transaction =
   | { readonly kind: "deferred" }
   | { readonly kind: "failed"; readonly error: SqlError };
 
-export class Session {
+export class Session implements Killable {
   readonly #context: Context;
   readonly #writers: Writers;
   readonly #policy: OriginPolicy;
@@ -93,7 +96,11 @@ export class Session {
    * While this is set, the running statement is interrupted and new ones fail. A lasting or shared connection clears it
    * when the abandoned call has ended.
    */
-  isGone = false;
+  isAbandoned = false;
+  /** The operators who have killed the running call wait here for its end. */
+  readonly #killers: ((isKilled: boolean) => void)[] = [];
+  /** The first statement of the latest call. */
+  #sql = "";
   /** The running statement has joined the queue of writers. */
   isAmongWriters = false;
   /** The program's thread has tried the present call, which is a single read. */
@@ -110,6 +117,15 @@ export class Session {
 
   get isAutocommit(): boolean {
     return this.#transaction === null;
+  }
+
+  /** A kill lets COMMIT and ROLLBACK run, because clients count on these to end the transaction. */
+  get isGone(): boolean {
+    return this.isAbandoned || (this.#killers.length > 0 && !endsTransaction(kindOf(this.#sql)));
+  }
+
+  get #hasOpenTransaction(): boolean {
+    return !this.isAutocommit && !this.hasFailedTransaction;
   }
 
   get hasFailedTransaction(): boolean {
@@ -196,8 +212,32 @@ export class Session {
 
   /** Interrupts its statement, or takes it out of the queue of writers. */
   abandon(): void {
-    this.isGone = true;
+    this.isAbandoned = true;
     this.#writers.dropGone();
+  }
+
+  describeWork(): ReturnType<Killable["describeWork"]> {
+    const hasLock = this.#endTurn !== null || this.#writers.isServing(this);
+    const ofCall = this.isAmongWriters && !hasLock ? "waiting" : "running";
+    return {
+      origin: this.#policy.label,
+      state: this.#isRunning ? ofCall : "idle",
+      isTransaction: !this.isAutocommit,
+      hasLock,
+      sql: this.#sql,
+    };
+  }
+
+  /** The connection goes on, once its client has ended the transaction too. */
+  async kill(): Promise<boolean> {
+    if (this.#isRunning)
+      return new Promise((resolve) => {
+        this.#killers.push(resolve);
+        this.#writers.dropGone();
+      });
+    this.#abort(killedByOperator());
+    this.#awaitNextCall();
+    return true;
   }
 
   /** Only between statements. Rolls back an open transaction. */
@@ -211,6 +251,7 @@ export class Session {
     assert(!this.#isRunning, "a transaction is ended only between statements");
     this.#abort(error);
     this.#leaveTurn();
+    this.#context.openWork.delete(this);
   }
 
   forgetTemporaryObjects(): void {
@@ -222,22 +263,33 @@ export class Session {
     queries: readonly Query[],
     work: () => Promise<T>,
   ): Promise<T | SqlError> {
-    const { replica, observations } = this.#context;
+    const { replica, observations, writes, openWork, lockHolds } = this.#context;
     assert(!this.#isRunning, "a session runs one call at a time");
     this.#isRunning = true;
     const startedAt = replica.clock.now();
     replica.clock.cancel(this.#idleTimer);
     this.#noteSilence(Number.POSITIVE_INFINITY);
     this.#begunDuring = this.#context.exclusiveWork;
+    this.#sql = queries[0]?.sql ?? "";
+    openWork.add(this, startedAt);
+    let isInterrupted = false;
     try {
       if (this.isGone) throw clientHasGone();
       if (this.#transaction?.kind !== "failed" && !this.#onlySetsValue(queries)) this.#checkHome();
       const result = await work();
-      if (result !== null) observations.noteResult(queries, result);
-      return result;
+      if (result === null) return result;
+      observations.noteResult(queries, result);
+      if (result.hasCommitted) writes.add(replica.clock.now() - startedAt);
+      isInterrupted = this.#isEndedByKill(result.failure?.code);
+      return isInterrupted ? { ...result, failure: failureOf(killedByOperator()) } : result;
     } catch (thrown) {
-      const error = sqlErrorOf(thrown);
+      let error =
+        thrown instanceof LockTimeout
+          ? busy(thrown.message + (await lockHolds.explain()))
+          : sqlErrorOf(thrown);
       if (error instanceof FatalTask) observations.noteFatal(queries, replica.clock.now() - startedAt);
+      isInterrupted = this.#isEndedByKill(error.code);
+      if (isInterrupted) error = killedByOperator();
       observations.noteError(error.code);
       this.#context.noteFailure(error);
       return error;
@@ -245,13 +297,31 @@ export class Session {
       this.#isRunning = false;
       this.holdMemory(0);
       this.isAmongWriters = false;
-      if (this.#transaction?.kind === "writing") this.#watchIdleness();
-      else {
-        this.#context.futureTenants.delete(this.#stream);
-        if (this.#rebuild?.isStep)
-          this.#idleTimer = replica.clock.at(replica.clock.now() + REBUILD_PAUSE_MS, () => this.#leaveTurn());
-        else if (!this.#keepsTurn(this.values)) this.#leaveTurn();
-      }
+      if (this.#killers.length > 0) this.#finishKill(isInterrupted);
+      this.#awaitNextCall();
+    }
+  }
+
+  /** A call that is given up fails with one of these. Any other outcome stands, above all an unknown one. */
+  #isEndedByKill(code: string | undefined): boolean {
+    return this.#killers.length > 0 && (code === "SQLITE_INTERRUPT" || code === "SQLITE_BUSY");
+  }
+
+  #finishKill(isInterrupted: boolean): void {
+    if (!this.isAutocommit) this.#abort(killedByOperator());
+    for (const tell of this.#killers.splice(0)) tell(isInterrupted || !this.isAutocommit);
+  }
+
+  /** Gives up what the session does not need between two calls. */
+  #awaitNextCall(): void {
+    const { replica, openWork, futureTenants } = this.#context;
+    if (!this.#hasOpenTransaction) openWork.delete(this);
+    if (this.#transaction?.kind === "writing") this.#watchIdleness();
+    else {
+      futureTenants.delete(this.#stream);
+      if (this.#rebuild?.isStep)
+        this.#idleTimer = replica.clock.at(replica.clock.now() + REBUILD_PAUSE_MS, () => this.#leaveTurn());
+      else if (!this.#keepsTurn(this.values)) this.#leaveTurn();
     }
   }
 

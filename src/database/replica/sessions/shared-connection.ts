@@ -119,12 +119,12 @@ export class SharedConnection {
     const session = this.#session;
     const wasAutocommit = session.isAutocommit;
     const answer = await this.#service.answer(...request);
-    const { isGone } = session;
-    session.isGone = false;
+    const { isAbandoned } = session;
+    session.isAbandoned = false;
     if (session.isAutocommit || answer.pipeline === undefined) return answer;
     const { baton, results } = answer.pipeline;
     // A call of just BEGIN leaves its transaction to the next calls. A failed script and a closed transaction do not.
-    const isGivenUp = wasAutocommit ? isGone || results.some(errorIn) : this.#owner === this.#stream;
+    const isGivenUp = wasAutocommit ? isAbandoned || results.some(errorIn) : this.#owner === this.#stream;
     if (wasAutocommit) this.#owner = baton === null ? null : this.#stream;
     if (baton === null && isGivenUp) await session.runSome([plainQuery("ROLLBACK")], 0);
     return answer;

@@ -10,7 +10,7 @@ import type { Context } from "./context.js";
 const BARRED: ReadonlyMap<string, string> = new Map(
   VECTOR_FUNCTIONS.map((name) => [
     name,
-    `the schema cannot use ${name}() until all replicas run ${RELEASES.get(SINCE.vectors)} or later: finish the upgrade first`,
+    `the schema cannot use ${name}() until all replicas run Synod ${RELEASES.get(SINCE.vectors)} or later: finish the upgrade first`,
   ]),
 );
 

@@ -3,7 +3,7 @@
 // Rule: no client learns of a result until its entry has been applied, or its base is known to be the latest state.
 import { OutcomeUnknown } from "../../../library/for-products/errors.js";
 import { busy, SqlError } from "../../../sql/queries/sql-error.js";
-import { type WaitingBatch, WriterQueue } from "../../../sql/writers/writer-queue.js";
+import { type Client, type WaitingBatch, WriterQueue } from "../../../sql/writers/writer-queue.js";
 import { sizeOf, type Task, type TaskResult } from "../../tasks/messages.js";
 import { MOST_TASKS } from "../../tasks/signals.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
@@ -25,6 +25,8 @@ type Waiting = WaitingBatch<Task, Done>;
 
 export class Writers extends WriterQueue<Task, Done> {
   readonly #context: Context;
+  /** The group that has the turn. */
+  #served: readonly Waiting[] = [];
 
   constructor(context: Context) {
     super(context.replica, context.gate);
@@ -48,8 +50,15 @@ export class Writers extends WriterQueue<Task, Done> {
     return this.queue[0]?.batch === null && !this.#context.gate.lock.isShareOver;
   }
 
-  protected writeGroup(): Promise<void> {
-    return new Promise((leave, fail) => void this.#write(this.#takeGroup(), leave).then(leave, fail));
+  isServing(client: Client): boolean {
+    return this.#served.some((waiting) => waiting.client === client);
+  }
+
+  protected async writeGroup(): Promise<void> {
+    const group = this.#takeGroup();
+    this.#served = group;
+    await new Promise<void>((leave, fail) => void this.#write(group, leave).then(leave, fail));
+    this.#served = [];
   }
 
   async #write(group: Waiting[], leave: () => void): Promise<void> {

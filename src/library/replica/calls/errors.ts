@@ -73,3 +73,9 @@ shareErrors("library", {
   Unavailable,
   CommandRefused,
 });
+
+/** For the `catch` of a question that may go unanswered. */
+export function nullIfBusy(error: unknown): null {
+  if (isBusy(error)) return null;
+  throw error;
+}

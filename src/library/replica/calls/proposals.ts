@@ -3,6 +3,7 @@
 // cluster is handed no more than it gets done in a short time; the rest waits here.
 
 import { Allowance } from "../../../base/allowance.js";
+import { CallTimes } from "../../../base/call-times.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { type Linked, LinkedList } from "../../../base/linked-list.js";
 import { SESSION_WINDOW } from "../../../paxos/cluster/sessions.js";
@@ -60,6 +61,8 @@ export class Proposals<Result> {
   #last = 0;
   #bytes = 0;
   #idleWaiters: (() => void)[] = [];
+  /** Of the commands that were handed over, from the call to the outcome. */
+  readonly times = new CallTimes();
 
   constructor(
     timeoutMs: number,
@@ -252,6 +255,7 @@ export class Proposals<Result> {
       this.#pendingBytes -= pending.payload.length;
       const now = this.#clock.now();
       this.#latelyMs = now - pending.handedAt;
+      this.times.add(now - (pending.deadline - this.#timeoutMs));
       this.#allowance.arrived(pending.handedAt, pending.ahead, now);
       if (this.#queued.size > 0) this.#onWork();
     }

@@ -36,6 +36,10 @@ export const Topic = {
   probe: 21,
   /** Whose turn it is to save a backup: see `backup-turns.ts`. */
   backups: 70,
+  /** To any member. Its lag, its release and its alarms: see `admin/agent.ts`. */
+  report: 71,
+  /** To the member that leads. To whom it is to hand over: see `admin/agent.ts`. */
+  moveLeader: 72,
 } as const;
 
 /** Answers questions of other replicas' programs. If it rejects, they are told that there is no answer. */

@@ -811,6 +811,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
     };
   }
 
+  protocolVersionOf(peer: ReplicaId): number {
+    return this.#joined.peers.knownVersion(peer);
+  }
+
   #refuseAll(reason: string): void {
     const { proposals, reads } = this.#joined.context;
     proposals.giveUpAll(reason);

@@ -8,7 +8,9 @@
 //   6. `answer`           the outcome comes from the own log or, with shards, in a reply. Without one, the way calls
 //                         `withdraw`, and goes back to step 2. A later ticket lets the copies forget the outcome
 // Rule: a call fails with anything but `OutcomeUnknown` only if every attempt is known to have had no effect (H6).
+
 import { assert } from "../../../base/assert.js";
+import type { CallTimes } from "../../../base/call-times.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import type { Timers } from "../../../base/clock.js";
 import { type Linked, LinkedList } from "../../../base/linked-list.js";
@@ -85,6 +87,8 @@ export interface OpenCallsOptions {
   readonly clock: Timers;
   readonly requestTimeoutMs: number;
   readonly memory: MemoryLimit;
+  /** It gets the commands that were sent, from the call to the outcome. */
+  readonly writes?: CallTimes;
 }
 
 export class OpenCalls<Details, Attempt> {
@@ -240,7 +244,11 @@ export class OpenCalls<Details, Attempt> {
     if (attempt === null) this.#unsent.delete(call);
     this.#way.onClosing(call);
     call.attempt = null;
-    if (ticket !== null) this.#tickets.close(ticket);
+    if (ticket !== null) {
+      const { clock, requestTimeoutMs, writes } = this.#options;
+      this.#tickets.close(ticket);
+      writes?.add(clock.now() - (call.deadline - requestTimeoutMs));
+    }
     if (onAbort !== null) signal?.removeEventListener("abort", onAbort);
     this.#options.memory.release(bytes);
   }

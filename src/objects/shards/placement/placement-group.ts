@@ -1,8 +1,10 @@
 // The placement group: a Paxos group of which every node is a member, and whose state is the plan. Its roster is the
 // list of nodes and its connections are theirs, so a node joins, is recognized and leaves exactly as a replica does.
+
 import { assert } from "../../../base/assert.js";
 import { MachineMismatch } from "../../../library/for-products/errors.js";
 import { jsonMachine, type StateMachine } from "../../../library/for-products/machines.js";
+import type { EmbeddedParts } from "../../../library/for-products/replicas.js";
 import {
   type CheckedReplica,
   CORRECT_SHARDS,
@@ -30,7 +32,7 @@ export interface PlacementState {
   restored?: Plan["restored"];
 }
 
-export interface PlacementGroup {
+export interface PlacementGroup extends Pick<EmbeddedParts, "backups"> {
   readonly replica: Replica<Command, boolean, "plan", Plan | null>;
   readonly embedded: EmbeddedReplica<Command, boolean, "plan", Plan | null>;
 }
@@ -99,7 +101,7 @@ export function checkShards(plan: Plan | null, shards: number): void {
 /** `ofHub` connects it with the shards. */
 export function startPlacementGroup(checked: CheckedPlacementGroup, ofHub: OwnOptions): PlacementGroup {
   const started = startReplica({ ...checked, own: { ...checked.own, ...ofHub } });
-  return { replica: started.replica, embedded: embed(started.replica, started) };
+  return { replica: started.replica, backups: started.backups, embedded: embed(started.replica, started) };
 }
 
 /** Changes the plan if it still has that `revision`, which is 0 before the first. Resolves with whether it had. */

@@ -1,5 +1,6 @@
 // Takes a program's calls, reads and watches to the shards of their keys. It never asks the placement group.
 
+import { CallTimes } from "../../../base/call-times.js";
 import { type CancelSignal, checkSignal } from "../../../base/cancel.js";
 import type { Clock } from "../../../base/clock.js";
 import { PREVIOUS_VERSION, SINCE } from "../../../base/protocol-versions.js";
@@ -41,6 +42,7 @@ export class Router implements RouterPort, Backend {
   readonly clock: Clock;
   /** There is one for each shard, in their order, and all have the present `view`. */
   readonly ways: readonly ToShard[];
+  readonly writes = new CallTimes();
   /** These are woken when the view changes, when the node closes, and then when its last call has ended. */
   readonly waiters: Waiters;
   readonly #memory: MemoryLimit;
@@ -56,7 +58,7 @@ export class Router implements RouterPort, Backend {
     this.#memory = new MemoryLimit(WAITING_BYTES, () => {
       if (!this.isOpen) this.waiters.wake();
     });
-    const shared = { ...options, memory: this.#memory, nextNumber: () => ++number };
+    const shared = { ...options, memory: this.#memory, writes: this.writes, nextNumber: () => ++number };
     this.clock = options.clock;
     this.ways = Array.from({ length: options.shards }, (_, shard) => new ToShard(shard, shared));
     this.waiters = new Waiters(options.clock);

@@ -18,10 +18,14 @@ const { logger } = updates;
 const replica = withProviders(synodSetup.replica, lent, (option) => () => program.ask("credentials", option));
 const assembly = assemblyOf({ ...synodSetup, replica: { ...replica, logger } });
 const timing = timingOf(assembly);
-const { hub, control } = startHub(assembly, timing, checkNode(assembly, timing), () => closeAll(hosts));
+const { hub, control, agent } = startHub(assembly, timing, checkNode(assembly, timing), {
+  closeHosts: () => closeAll(hosts),
+  describe: () => program.ask("describe"),
+});
 const server = new ControlServer(control, updates, NODE_PLATFORM.clock);
 const forProgram: HubForProgram = {
   ...server.calls,
+  ...agent,
   inspectorChanged(isOpen) {
     isInspectorOpen = isOpen;
   },

@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import { type MessagePort, parentPort, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
+import type { AgentCalls, ProductReport } from "../../../library/for-products/admin.js";
 import { NODE_PLATFORM, type OwnOptions } from "../../../library/for-products/replicas.js";
 import type {
   ControlCalls,
@@ -51,9 +52,10 @@ export type NoFunctions = Record<never, never>;
 export interface ProgramForHub extends ProgramCalls, Pick<Required<RouterPort>, "onView" | "onCarrying"> {
   /** The last host has been stopped. */
   stalled(alarm: string): void;
+  describe(): ProductReport;
 }
 
-export interface HubForProgram extends ControlCalls {
+export interface HubForProgram extends ControlCalls, AgentCalls {
   /** Whether a debugger can attach to the process. Only the main thread is told that by Node.js. */
   inspectorChanged(isOpen: boolean): void;
   exit(): void;

@@ -14,7 +14,7 @@ import { hostOf } from "../host/host.js";
 import type { ShardMessage } from "../mesh/messages.js";
 import type { NodeId } from "../mesh/reports.js";
 import type { Router } from "../routing/router.js";
-import { shardedNode } from "../sharded-node.js";
+import { reportOf, shardedNode } from "../sharded-node.js";
 import { type RouterForHost, routerForHost } from "./cluster-port.js";
 import { isInspectorOpen } from "./inspector.js";
 import {
@@ -34,7 +34,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     throw new TypeError(
       `every thread loads ${setup.path}, so it must not call createNode: move that to another module`,
     );
-  const { logger, metrics, ...replica } = setup.replica;
+  const { logger, metrics, admin: _admin, ...replica } = setup.replica;
   const assembly = assemblyOf(setup);
   const timing = timingOf(assembly);
   const checked = checkNode(assembly, timing);
@@ -86,6 +86,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     ...remote.calls,
     onView: (view) => router.onView(view),
     onCarrying: (node) => router.onCarrying(node),
+    describe: () => reportOf(control, router),
     stalled(alarm) {
       stall = alarm;
       router.waiters.wake();
@@ -141,5 +142,10 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       }
     },
   };
-  return shardedNode(control, router, checked.objects.types, { ...setup.replica, folders: assembly.folders });
+  return shardedNode(control, router, checked.objects.types, {
+    ...setup.replica,
+    folders: assembly.folders,
+    admin: checked.placementGroup.admin,
+    agent: { survey: () => hub.ask("survey"), moveLeader: (to) => hub.ask("moveLeader", to) },
+  });
 }

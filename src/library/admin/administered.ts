@@ -1,0 +1,24 @@
+// What the admin port needs of a product.
+import type { EmbeddedReplica } from "../api/embed.js";
+import type { Logger } from "../replica/status.js";
+import type { MetricsText } from "./admin-options.js";
+import type { AgentCalls } from "./agent.js";
+import type { Activity, KillOutcome } from "./facts.js";
+
+export type AdminControl = Pick<
+  EmbeddedReplica<never, never, never, never>,
+  "started" | "ready" | "crashed" | "close" | "status" | "members" | "snapshot" | "removeMember"
+>;
+
+export interface Administered<Control extends AdminControl = AdminControl> {
+  readonly control: Control;
+  readonly agent: AgentCalls;
+  readonly logger: Logger | undefined;
+  metrics(): Promise<MetricsText>;
+  /** The port of a database runs in the replica's thread, so it answers even while the program does not. */
+  readonly database?: {
+    isProgramHung(): boolean;
+    activity(): Promise<Activity>;
+    kill(id: string): Promise<KillOutcome>;
+  };
+}

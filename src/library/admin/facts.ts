@@ -1,0 +1,76 @@
+// What the admin port answers, as JSON. `synod admin` and the status page both show it.
+import type { CallTotals } from "../../base/call-times.js";
+
+/** What a member says about itself. It travels between releases, so fields can only be added. */
+export interface MemberReport {
+  readonly release: string;
+  readonly appliedUpTo: number;
+  /** How long it takes to execute what it hears to be chosen. It is null until it has first caught up. */
+  readonly lagMs: number | null;
+  readonly alarms: readonly string[];
+  /** The writes that were called on this member since its start. */
+  readonly writes: CallTotals;
+  /** It is null without scheduled backups, and has no age until one has succeeded. */
+  readonly backups: { readonly lastAgeMs: number | null } | null;
+}
+
+export interface MemberName {
+  readonly id: number;
+  /** It is empty if the member has none. */
+  readonly name: string;
+}
+
+export interface MemberOverview extends MemberName {
+  readonly address: string;
+  readonly role: "leader" | "follower" | "witness" | "learner" | "joining" | "leaving";
+  readonly isConnected: boolean;
+  /** Without a report, this is the first release with the protocol that the member speaks, if that is known. */
+  readonly release: string | null;
+  /** It is null unless the member has answered in time. Releases before 0.7.0 never do. */
+  readonly report: MemberReport | null;
+}
+
+/** The cluster, as the replica with this `id` sees it. */
+export interface Overview {
+  readonly id: number;
+  readonly clusterId: string;
+  /** It is 0 if no leader is known. */
+  readonly leader: number;
+  readonly toleratedFailures: number;
+  readonly members: readonly MemberOverview[];
+  readonly isDatabase: boolean;
+}
+
+export interface LockHold {
+  readonly replica: MemberName;
+  /** For how long its present transaction, or its work in `exclusively`, has kept all other writers out. */
+  readonly heldMs: number;
+  readonly isExclusive: boolean;
+}
+
+/** A transaction, or a statement outside of one. */
+export interface Work {
+  /** No other work ever has it, on any replica of the cluster. */
+  readonly id: string;
+  /** How its client is connected. */
+  readonly origin: string;
+  readonly state: "waiting" | "running" | "idle";
+  readonly isTransaction: boolean;
+  readonly hasLock: boolean;
+  readonly ageMs: number;
+  /** The latest statement, without its values. It is empty if none is known. */
+  readonly sql: string;
+}
+
+export interface Activity {
+  readonly replica: MemberName;
+  /** It is null if no replica that answers is writing. */
+  readonly writeLock: LockHold | null;
+  /** The holder of the lock comes first, and then the oldest. */
+  readonly work: readonly Work[];
+  /** How much more there is than the list shows. */
+  readonly omitted: number;
+}
+
+/** `finished`: it has ended by itself first, and may have been committed. */
+export type KillOutcome = "killed" | "finished" | "notFound";

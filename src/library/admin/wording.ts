@@ -1,0 +1,88 @@
+// The sentences and tables that `synod admin` and the status page make of the facts.
+import { durationText } from "../../base/duration-text.js";
+import type { Activity, MemberName, MemberOverview, Overview } from "./facts.js";
+
+export interface TextTable {
+  readonly columns: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+export function memberLabel({ id, name }: MemberName): string {
+  return name === "" ? `replica ${id}` : `replica ${id} (${name})`;
+}
+
+export function healthText({ leader, toleratedFailures }: Overview): string {
+  if (leader === 0)
+    return "No leader is known, so calls fail: start the members that are down, or check the network.";
+  if (toleratedFailures === 0) return "The cluster cannot survive a further failure.";
+  return `The cluster can survive ${toleratedFailures} more failure${toleratedFailures === 1 ? "" : "s"}.`;
+}
+
+export function backupText({ members }: Overview): string {
+  const schedules = members.flatMap(({ report }) => report?.backups ?? []);
+  if (schedules.length === 0) return "No backups are scheduled.";
+  const ages = schedules.flatMap(({ lastAgeMs }) => lastAgeMs ?? []);
+  return ages.length === 0
+    ? "No scheduled backup is known yet."
+    : `The last backup is ${durationText(Math.min(...ages))} old.`;
+}
+
+/** An alarm that several members have is listed once. */
+export function alarmTexts({ members }: Overview): string[] {
+  const raisers = new Map<string, string[]>();
+  for (const member of members)
+    for (const alarm of member.report?.alarms ?? [])
+      raisers.set(alarm, [...(raisers.get(alarm) ?? []), memberLabel(member)]);
+  return Array.from(raisers, ([alarm, labels]) => `${labels.join(", ")}: ${alarm}`);
+}
+
+export function roleText({ role, isConnected }: MemberOverview): string {
+  if (isConnected) return role;
+  return role === "follower" ? "unreachable" : `${role}, unreachable`;
+}
+
+export function lagText({ role, isConnected, report }: MemberOverview): string {
+  if (!isConnected || role === "witness") return "-";
+  if (report === null) return "no answer";
+  return report.lagMs === null ? "catching up" : durationText(report.lagMs);
+}
+
+export function memberTable({ members }: Overview): TextTable {
+  return {
+    columns: ["id", "name", "role", "lag", "slot", "release", "address"],
+    rows: members.map((member) => [
+      String(member.id),
+      member.name || "-",
+      roleText(member),
+      lagText(member),
+      String(member.report?.appliedUpTo ?? "-"),
+      member.release ?? "-",
+      member.address || "-",
+    ]),
+  };
+}
+
+export function lockText({ replica, writeLock }: Activity): string {
+  if (writeLock === null) return "No replica reports that it holds the write lock.";
+  const { replica: holder, heldMs, isExclusive } = writeLock;
+  const advice = holder.id === replica.id ? "" : " Ask that replica for its transaction.";
+  return `The write lock has been held by ${memberLabel(holder)} for ${durationText(heldMs)}${isExclusive ? ", in exclusively()" : ""}.${advice}`;
+}
+
+export function workText({ replica, work, omitted }: Activity): string {
+  if (work.length === 0) return `Nothing is running on ${memberLabel(replica)}.`;
+  return `Running on ${memberLabel(replica)}${omitted === 0 ? "" : `, without the newest ${omitted}`}:`;
+}
+
+export function workTable({ work }: Activity): TextTable {
+  return {
+    columns: ["id", "age", "state", "via", "statement"],
+    rows: work.map(({ id, ageMs, state, isTransaction, hasLock, origin, sql }) => [
+      id,
+      durationText(ageMs),
+      `${state}${isTransaction ? " in transaction" : ""}${hasLock ? ", has the lock" : ""}`,
+      origin,
+      sql,
+    ]),
+  };
+}

@@ -1,0 +1,45 @@
+// Sends one HTTP request. Unlike `fetch`, it takes a CA, waits as long as the answer takes, and says whether a request
+// that has failed can have arrived.
+import { once } from "node:events";
+import { type IncomingMessage, request as plainRequest } from "node:http";
+import { type RequestOptions, request as secureRequest } from "node:https";
+import { messageOf } from "../../../base/thrown.js";
+import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
+
+/** The request has certainly not arrived. */
+export class NotSent extends Error {}
+
+export interface HttpRequest extends Pick<RequestOptions, "method" | "headers" | "signal" | "ca" | "agent"> {
+  readonly body?: string;
+  readonly connectMs: number;
+}
+
+/** Resolves once the headers of the answer have arrived. */
+export async function sendRequest(
+  url: URL,
+  { body, connectMs, ...options }: HttpRequest,
+): Promise<IncomingMessage> {
+  const isSecure = url.protocol === "https:";
+  const request = (isSecure ? secureRequest : plainRequest)(url, options);
+  const timer = setTimeout(() => request.destroy(new Error("timed out")), connectMs);
+  let isConnected = false;
+  const onConnect = (): void => {
+    isConnected = true;
+    clearTimeout(timer);
+  };
+  request.once("socket", (socket) => {
+    if (request.reusedSocket) onConnect();
+    else socket.once(isSecure ? "secureConnect" : "connect", onConnect);
+  });
+  try {
+    const [response] = (await once(request.end(body), "response")) as [IncomingMessage];
+    request.on("error", (error) => response.destroy(error));
+    return response;
+  } catch (error) {
+    if (isConnected) throw error;
+    const reason = messageOf(error instanceof AggregateError ? error.errors[0] : error).trim();
+    throw new NotSent(`cannot connect to ${url.origin} (${reason})`);
+  } finally {
+    clearTimeout(timer);
+  }
+}

@@ -1,0 +1,36 @@
+// Creates and closes the HTTP servers of the database's port and of the admin port.
+import { readFileSync } from "node:fs";
+import { createServer, type RequestListener, type Server } from "node:http";
+import { createServer as createSecureServer } from "node:https";
+import { messageOf } from "../../../base/thrown.js";
+import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
+
+/** How long requests that are running may take once the server is closed. */
+const CLOSE_MS = 1000;
+
+type Pem = string | Uint8Array;
+
+/** `who` is the function or the option that was given `tls`, for the `TypeError`. */
+export function httpServerOf(
+  who: string,
+  tls: { readonly cert: Pem; readonly key: Pem } | undefined,
+  onRequest: RequestListener,
+): Server {
+  if (tls === undefined) return createServer(onRequest);
+  const pemOf = (source: Pem): Buffer =>
+    typeof source !== "string" || source.includes("-----BEGIN") ? Buffer.from(source) : readFileSync(source);
+  try {
+    return createSecureServer({ cert: pemOf(tls.cert), key: pemOf(tls.key) }, onRequest);
+  } catch (cause) {
+    throw new TypeError(
+      `the option tls of ${who} cannot be used (${messageOf(cause)}): give a certificate and its key, as PEM`,
+      { cause },
+    );
+  }
+}
+
+export async function closeHttpServer(server: Server): Promise<void> {
+  const timer = setTimeout(() => server.closeAllConnections(), CLOSE_MS);
+  await new Promise((resolve) => server.close(resolve));
+  clearTimeout(timer);
+}
