@@ -1,15 +1,21 @@
 // What a port tells its clients, whose next request may reach another replica.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { checkListenOptions } from "../sql/api/listen-options.js";
 import { TestStream } from "../sql/hrana/client-for-tests.js";
 import { HranaService } from "../sql/hrana/service.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
+import { portPolicy } from "./replica/sessions/origins.js";
 
 const OWN = "https://db-1:8080";
 
 function portOf({ sessions }: SqlReplica): HranaService {
-  return new HranaService(sessions.backend("port"), { maxAnswerBytes: 1000, maxStreams: 10 }, OWN);
+  return new HranaService(
+    sessions.backend(portPolicy("program", { isReadOnly: false, isRelayed: false })),
+    { maxAnswerBytes: 1000, maxStreams: 10 },
+    OWN,
+  );
 }
 
 test("a replica names its URL only while no other could continue the stream", () =>

@@ -2,6 +2,8 @@
 
 export type { DatabaseListener, ListenOptions } from "../sql/api/listen-options.js";
 export type { DatabaseFetch } from "../sql/hrana/fetch-type.js";
+export type { ConnectedDatabase, ConnectOptions } from "./client/api.js";
+export { connectDatabase } from "./connect-database.js";
 export { extractDatabase } from "./extract-database.js";
 export { openDatabase } from "./open-database.js";
 export type { DatabaseOptions, ExclusiveConnection, ReplicatedDatabase } from "./program/api.js";

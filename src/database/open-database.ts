@@ -47,17 +47,21 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
 export interface ServedDatabase extends ReplicatedDatabase {
   /** For the admin routes on the server's own ports. */
   administered(): Promise<Administered>;
+  setAlarm(alarm: string, isRaised: boolean): void;
 }
 
 /** For `synod sql serve`, whose event loop has no other work. */
 export function openServedDatabase(options: DatabaseOptions): ServedDatabase {
   const { sql, rest } = splitOptions(options);
   let host: LocalHost;
-  const { database } = start(rest, sql, (setup) => {
+  const { database, replica } = start(rest, sql, (setup) => {
     host = startInThisThread(setup);
     return host;
   });
-  return Object.assign(database, { administered: () => host.administered });
+  return Object.assign(database, {
+    administered: () => host.administered,
+    setAlarm: (alarm: string, isRaised: boolean) => replica.port.tell("setAlarm", alarm, isRaised),
+  });
 }
 
 interface LocalHost extends ReplicaHost {
@@ -78,7 +82,7 @@ function start(
   options: OptionsOfReplica,
   sql: SqlOptions,
   startHost: (setup: Setup) => ReplicaHost,
-): Opened<ReplicatedDatabase> {
+): Opened<ReplicatedDatabase> & { readonly replica: RemoteReplica } {
   const checked = checkReplicaOptions(options);
   const { logger, metrics } = options;
   const shared = new SharedState();
@@ -118,5 +122,5 @@ function start(
     throw error;
   }
   const sync = syncAccessOf(program, setup, host.takeDelivery);
-  return { database: facadeOf(program, sync, checked.isLone), isOpen: () => replica.isOpen };
+  return { database: facadeOf(program, sync, checked.isLone), isOpen: () => replica.isOpen, replica };
 }

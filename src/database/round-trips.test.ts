@@ -1,10 +1,12 @@
 // How many round trips each kind of call takes. The time is virtual, and the links are so slow that only they count.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { TestClient } from "../sql/hrana/client-for-tests.js";
 import { HranaService } from "../sql/hrana/service.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
+import { portPolicy } from "./replica/sessions/origins.js";
 
 const ONE_WAY_MS = 40;
 const COUNT = "SELECT count(*) FROM t";
@@ -63,7 +65,10 @@ test("with maxAgeMs, only the program's own reads take no round trip, even after
   onCluster(
     async ({ client, sessions, exclusively }, leader, cluster) => {
       const tripsOf = await spread(cluster, leader);
-      const service = new HranaService(sessions.backend("port"), { maxAnswerBytes: 1000, maxStreams: 1 });
+      const service = new HranaService(
+        sessions.backend(portPolicy("program", { isReadOnly: false, isRelayed: false })),
+        { maxAnswerBytes: 1000, maxStreams: 1 },
+      );
       const port = new TestClient((path, body) => service.answer("POST", path, body));
       assert.equal(await tripsOf(() => client.rows(COUNT)), 0);
       assert.equal(await tripsOf(() => sessions.context.catchUp()), 1);

@@ -1,4 +1,5 @@
 // Sessions on simulated replicas: what differs from a local file, and what happens when a commit or a thread is lost.
+
 import assert from "node:assert/strict";
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +13,7 @@ import { BLOCK_BYTES } from "./blocks/blocks.js";
 import { Overlay } from "./blocks/changes/overlay.js";
 import { ENDLESS, numbers, onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
 import { findDamage, startIntegrityChecks } from "./replica/sessions/integrity-checks.js";
+import { portPolicy } from "./replica/sessions/origins.js";
 import { MOST_TEMPORARY_STREAMS } from "./replica/sessions/session.js";
 import { MOST_WAITING_WRITERS } from "./replica/sessions/writers.js";
 
@@ -531,7 +533,10 @@ test("while a large transaction keeps the disk busy, even a quick read runs in a
 
 test("pages gone client stays: a port ends the transaction of a client that has gone meanwhile", () =>
   onCluster(async ({ id, sessions }, _leader, cluster) => {
-    const service = new HranaService(sessions.backend("port"), { maxAnswerBytes: 1000, maxStreams: 1 });
+    const service = new HranaService(
+      sessions.backend(portPolicy("program", { isReadOnly: false, isRelayed: false })),
+      { maxAnswerBytes: 1000, maxStreams: 1 },
+    );
     const body = JSON.stringify({
       requests: [{ type: "execute", stmt: { sql: "BEGIN TRANSACTION READONLY" } }],
     });

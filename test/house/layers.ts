@@ -54,6 +54,7 @@ export const LAYOUT: Layout = {
     // Each of these runs in a thread of its own, so none imports another.
     "src/database/program": inSource(`database/border ${IN_ANY_THREAD}`),
     "src/database/replica": inSource(`database/border ${IN_ANY_THREAD}`),
+    "src/database/client": inSource(`database/program database/border ${IN_ANY_THREAD}`),
     "src/database/worker": inSource(IN_ANY_THREAD),
     "src/server/kv": inSource("library/for-products transport/proto base"),
     "src/library/machine": inSource("base"),
@@ -74,7 +75,7 @@ export const LAYOUT: Layout = {
     "src/objects/shards": words(
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
-    "src/database": words("salvage program replica worker border tasks engine blocks"),
+    "src/database": words("salvage client program replica worker border tasks engine blocks"),
     "src/database/replica": words("serving sessions workers pages"),
     "src/database/replica/pages": words("pages.ts proposing machine.ts store.ts plain-files.ts state saved"),
     "src/database/blocks": words("sharing changes files sizes.ts blocks.ts"),

@@ -2,14 +2,30 @@
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
-import { openDatabase } from "../../src/database/index.js";
+import { connectDatabase, openDatabase } from "../../src/database/index.js";
 import { blocksOf } from "../support/document-examples.js";
-import { answerParent, ownPlace } from "../support/member-processes.js";
+import { answerParent, IDS, ownPlace } from "../support/member-processes.js";
 
 const place = ownPlace();
 const received = join(place.dataDir, "../received");
-const database = openDatabase(place);
-await database.ready();
+const [opener, firstPort] = process.argv.slice(6);
+const replica = openDatabase(place);
+await replica.ready();
+const database = opener === "openDatabase" ? replica : await throughPorts();
+
+/** The replica still says which process delivers, but queries and the watch go to any of the three. */
+async function throughPorts() {
+  const authToken = "the-token-of-the-clients";
+  const addressOf = (id: number): string => `127.0.0.1:${Number(firstPort) + id}`;
+  await replica.listen({ address: addressOf(place.id), authToken });
+  const urls = IDS.map((id) => `http://${addressOf(id)}`);
+  return {
+    ...connectDatabase({ urls, authToken }),
+    lead: replica.lead,
+    exclusively: (work: () => unknown) => work(),
+  };
+}
+
 const { createClient } = createRequire(`${process.argv[5]}/`)("@libsql/client/http");
 const client = createClient({ url: "http://synod", fetch: database.fetch });
 const [recipe] = blocksOf("docs/live-queries.md", "js");

@@ -31,7 +31,7 @@ for (const command of [
   "kysely.js",
   "prisma.js",
 ]) {
-  for (const opener of ["openDatabase", "createDatabase"])
+  for (const opener of ["openDatabase", "connectDatabase", "createDatabase"])
     test(`test/orms/programs/${command} on ${opener}`, async (t) => {
       const { project, run } = await projectOf(t);
       cpSync(join(ROOT, "test/orms/programs"), project.folder, { recursive: true });

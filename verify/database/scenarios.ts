@@ -46,6 +46,13 @@ export const SQL_SCENARIOS: Scenarios = {
     programHangs: false,
     lastingFault: "a migrator's machine stays silent",
   },
+  "port-clients": { usesPorts: true, programHangs: false },
+  "port-transactions": {
+    usesPorts: true,
+    programHangs: false,
+    portAct: ["lasting", "stream"],
+    streamAct: "writing",
+  },
   "slow-rebuilds": { act: ["lasting", "batch"], streamAct: ["rebuild", "single"], pausesInRebuild: true },
   "watch-left-behind": { leavesOneBehind: true, hasWitness: false, watchesBulk: true, act: "script" },
 };

@@ -23,6 +23,7 @@ import { PAGE_MUTANTS } from "./page-mutants.js";
 import { PROPOSER_MUTANTS } from "./proposer-mutants.js";
 import { REPLICA_MUTANTS } from "./replica-mutants.js";
 import { SERVER_MUTANTS } from "./server-mutants.js";
+import { SERVICE_MUTANTS } from "./service-mutants.js";
 import { SESSION_MUTANTS } from "./session-mutants.js";
 import { SHARD_MUTANTS } from "./shard-mutants.js";
 import { SNAPSHOT_MUTANTS } from "./snapshot-mutants.js";
@@ -67,6 +68,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...BORDER_MUTANTS,
   ...SYNC_MUTANTS,
   ...ADMIN_MUTANTS,
+  ...SERVICE_MUTANTS,
   ...ARCHIVE_MUTANTS,
   ...ISOLATION_MUTANTS,
 ];

@@ -6,7 +6,7 @@ import { messageOf } from "../../base/thrown.js";
 import { NotSent, sendRequest } from "../../library/node/network/http-request.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { printableLine } from "../sql/printable.js";
-import { optionalToken } from "../sql/token.js";
+import { tokensIn } from "../sql/token.js";
 
 export interface AdminFlags {
   readonly json?: boolean;
@@ -29,8 +29,9 @@ export class AdminClient {
         `the first argument must be a replica's URL, such as http://127.0.0.1:9100, not ${JSON.stringify(url)}`,
       );
     this.#url = new URL(url.replace(/\/?$/, "/"));
-    this.#token =
-      optionalToken(adminTokenFile, "SYNOD_ADMIN_TOKEN") ?? optionalToken(undefined, "SYNOD_TOKEN");
+    this.#token = (
+      tokensIn(adminTokenFile, "SYNOD_ADMIN_TOKEN")[0] ?? tokensIn(undefined, "SYNOD_TOKEN")[0]
+    )?.token;
     this.#ca = cacert === undefined ? undefined : readFileSync(cacert);
   }
 

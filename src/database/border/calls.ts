@@ -122,6 +122,7 @@ export interface ReplicaCalls extends ControlCalls, SyncCalls {
   noteClock(reading: ClockReading): void;
   noteEnvironment(variables: Readonly<Record<string, string | undefined>>): void;
   noteLeaderWork(hasAny: boolean): void;
+  setAlarm(alarm: string, isRaised: boolean): void;
   measure(): SqlMeasurements;
   close(): Promise<void>;
 
@@ -136,7 +137,7 @@ export interface ReplicaCalls extends ControlCalls, SyncCalls {
   closeStream(service: number, baton: string | null): void;
   listen(options: CheckedListenOptions): Promise<{ readonly service: number; readonly url: string }>;
   /** For a port whose sockets are in the program's thread. */
-  openService(limits: ServiceLimits, url: string | undefined): number;
+  openService(limits: ServiceLimits, url: string | undefined, isReadOnly: boolean): number;
   closeService(service: number): Promise<void>;
 
   connect(connection: number, values: StreamValues): void;

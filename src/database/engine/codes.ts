@@ -50,6 +50,16 @@ export function extendedNameOf(code: number): string | undefined {
   return kind && `SQLITE_CONSTRAINT_${kind}`;
 }
 
+/** The error that has this code in an answer of Hrana. */
+export function errorNamed(name: string, message: string): SqlError {
+  const constraint = CONSTRAINTS.findIndex((kind) => name === `SQLITE_CONSTRAINT_${kind}`);
+  if (constraint >= 0)
+    return Object.assign(sqliteError(Code.CONSTRAINT + ((constraint + 1) << 8), message), {
+      extendedCode: name,
+    });
+  return new SqlError(name, message, [...NAMES].find(([, each]) => each === name)?.[0]);
+}
+
 export function outOfMemory(): SqlError {
   return sqliteError(Code.NOMEM, "out of memory");
 }

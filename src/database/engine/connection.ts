@@ -295,7 +295,10 @@ export class Connection {
     if (substitute !== null) return this.perform(substitute, conditions, execution);
     const writes = !prepared.isReadOnly && facts.verb !== "PRAGMA";
     if (writes && conditions.mode === "readOnly")
-      throw sqliteError(Code.READONLY, "attempt to write in a read-only transaction");
+      throw sqliteError(
+        Code.READONLY,
+        "attempt to write in a read-only transaction, or with a read-only token",
+      );
     if (conditions.barredFromSchema !== undefined && facts.tables.has("sqlite_master"))
       checkSchemaFunctions(sql, conditions.barredFromSchema);
     if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)

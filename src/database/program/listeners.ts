@@ -78,7 +78,11 @@ export class Listeners {
   async #listenHere(options: CheckedListenOptions): Promise<DatabaseListener> {
     const replica = this.#replica;
     const { maxAnswerBytes, maxStreams, url } = options;
-    const service = await replica.port.ask("openService", { maxAnswerBytes, maxStreams }, url);
-    return listenFor(new RemoteService(replica, service), { replica, memory: processBudget() }, options);
+    const openService = async (isReadOnly: boolean): Promise<RemoteService> =>
+      new RemoteService(
+        replica,
+        await replica.port.ask("openService", { maxAnswerBytes, maxStreams }, url, isReadOnly),
+      );
+    return listenFor(openService, { replica, memory: processBudget() }, options);
   }
 }

@@ -1,9 +1,11 @@
 // `watch`: calls a function again whenever a commit may have changed what it reads.
 // Rule: a needless run is allowed, and a missing one is not. So the version is noted before the function begins.
+
 import { type CancelSignal, interruptible } from "../../base/cancel.js";
 import { pause } from "../../library/for-products/threads.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
 import type { Interest } from "../border/calls.js";
+import { firstInterest } from "../border/change-events.js";
 import type { RemoteReplica } from "./remote-replica.js";
 
 const RETRY_MS = 100;
@@ -15,7 +17,7 @@ export function watch<T>(
   tables: readonly string[] | null,
   signal: CancelSignal | undefined,
 ): AsyncGenerator<T, void, void> {
-  const interest = { named: tables && [...tables], tables: null, schema: 0, seen: 0 };
+  const interest = firstInterest(tables);
   return interruptible(signal, (ended) => results(replica, query, interest, ended));
 }
 

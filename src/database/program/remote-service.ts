@@ -1,4 +1,5 @@
 // A Hrana service in the replica's thread, for clients in the program's.
+
 import type { CancelSignal } from "../../base/cancel.js";
 import { inPieces } from "../../sql/hrana/answer-rows.js";
 import type { Query } from "../../sql/hrana/backend.js";
@@ -17,6 +18,7 @@ import { sqlErrorOf } from "../../sql/queries/replica-errors.js";
 import type { Outcome } from "../../sql/queries/results.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
 import type { HttpCall } from "../border/calls.js";
+import { changeEvents } from "../border/change-events.js";
 import { chunksOfPipeline, decodePipeline } from "../border/sent-pipeline.js";
 import { IN_PLACE_BYTES } from "../engine/connection.js";
 import { headOf } from "../engine/sql-text.js";
@@ -52,6 +54,19 @@ export class RemoteService {
       const { code, message } = sqlErrorOf(replica.unansweredError());
       return refusal(500, code, message);
     }
+  }
+
+  events(tables: readonly string[] | null, signal: CancelSignal): AsyncGenerator<string, void, void> {
+    const { clock, port, remote } = this.#replica;
+    return changeEvents(
+      {
+        clock,
+        catchUp: () => port.ask("catchUp"),
+        nextChange: (interest, wait) => remote.abortable(wait, (id) => port.ask("nextChange", id, interest)),
+      },
+      tables,
+      signal,
+    );
   }
 
   closeStream(baton: string | null): void {

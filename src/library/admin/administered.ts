@@ -14,6 +14,8 @@ export interface Administered<Control extends AdminControl = AdminControl> {
   readonly control: Control;
   readonly agent: AgentCalls;
   readonly logger: Logger | undefined;
+  /** It still serves, but is to get no further clients. */
+  isStopping?(): boolean;
   metrics(): Promise<MetricsText>;
   /** The port of a database runs in the replica's thread, so it answers even while the program does not. */
   readonly database?: {

@@ -40,6 +40,7 @@ test("admin rights: each caller gets its routes and no others, and no GET change
   const added = {
     stranger: ["GET /", "GET /livez", "GET /readyz"],
     monitor: ["GET /status", "GET /overview", "GET /metrics"],
+    reader: [],
     client: ["GET /backup"],
     admin: ["GET /activity", "POST /kill", "POST /remove-member", "POST /move-leader"],
   };

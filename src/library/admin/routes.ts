@@ -10,7 +10,7 @@ import type { Overview } from "./facts.js";
 import { STATUS_PAGE } from "./page-source.js";
 
 /** Each may do more than the one before. A monitor is whoever reaches the open port for metrics. */
-const CALLERS = ["stranger", "monitor", "client", "admin"] as const;
+const CALLERS = ["stranger", "monitor", "reader", "client", "admin"] as const;
 export type Caller = (typeof CALLERS)[number];
 
 interface Reply {
@@ -63,6 +63,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   }),
   "/readyz": reading("stranger", async (administered) => {
     checkAlive(administered);
+    if (administered.isStopping?.()) throw new Error("the replica is shutting down");
     await administered.control.ready({ signal: AbortSignal.timeout(READY_WAIT_MS) });
     const { waitsForUpgrade, alarms } = administered.control.status();
     if (waitsForUpgrade) throw new Error(alarms.join("\n") || "the upgrade waits for a replica");
@@ -110,12 +111,12 @@ export function answerRoute(
   if (route === undefined || route.method !== (request.method === "HEAD" ? "GET" : request.method))
     return false;
   const isAllowed = CALLERS.indexOf(caller) >= CALLERS.indexOf(route.leastCaller);
-  if (!isAllowed && caller !== "client") return false;
+  if (!isAllowed && (caller === "stranger" || caller === "monitor")) return false;
   const answer = async (): Promise<void> => {
     if (!isAllowed)
       throw new Refusal(
         403,
-        "this needs the admin token, and not that of clients: set SYNOD_ADMIN_TOKEN for the server and for this command",
+        "this needs the admin token, and not this client's: set SYNOD_ADMIN_TOKEN for the server and for this command",
       );
     const { type, body } = await route.answer(administered, new URLSearchParams(query));
     response.writeHead(200, { "content-type": type, ...HEADERS });

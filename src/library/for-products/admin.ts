@@ -1,8 +1,7 @@
-// What a product needs to serve the admin port, and an HTTP port of its own.
+// What a product needs to serve the admin port.
 
 export { withAdminPort } from "../admin/admin-port.js";
 export type { Administered } from "../admin/administered.js";
 export { Agent, type AgentCalls, type ProductReport } from "../admin/agent.js";
 export type { Activity, KillOutcome, LockHold, Work } from "../admin/facts.js";
 export { memberLabel } from "../admin/wording.js";
-export { closeHttpServer, httpServerOf } from "../node/network/http-server.js";

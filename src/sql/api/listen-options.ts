@@ -11,15 +11,20 @@ export interface ListenOptions {
    * send the rest of a transaction there. Default: they keep the URL that they have.
    */
   readonly url?: string | undefined;
-  /** Random text of at least 16 characters. A client that has it can read and change everything. Required. */
-  readonly authToken: string | undefined;
+  /**
+   * Random text of at least 16 characters, or several. A client that has one can read and change everything. Required,
+   * but it may be an empty list beside `readOnlyToken`.
+   */
+  readonly authToken: string | readonly string[] | undefined;
+  /** The same for clients that can read everything, and change nothing. Not with `createDatabase`. Default: none. */
+  readonly readOnlyToken?: string | readonly string[] | undefined;
   /** A certificate and its key, each as PEM or as the path of a PEM file. Default: plain HTTP. */
   readonly tls?: { readonly cert: string | Uint8Array; readonly key: string | Uint8Array } | undefined;
   /** Default: 32 MiB. */
   readonly maxRequestBytes?: number | undefined;
   /** Of the rows in one answer, roughly. Default: 32 MiB. */
   readonly maxAnswerBytes?: number | undefined;
-  /** How many calls and transactions may be open at a time. Default: 1000. */
+  /** How many calls and transactions may be open at a time for each token, and how many watches in all. Default: 1000. */
   readonly maxStreams?: number | undefined;
 }
 
@@ -31,8 +36,13 @@ export interface DatabaseListener {
   close(): Promise<void>;
 }
 
+export interface PortToken {
+  readonly token: string;
+  readonly isReadOnly: boolean;
+}
+
 export interface CheckedListenOptions extends HostPort, Pick<ListenOptions, "tls" | "url"> {
-  readonly authToken: string;
+  readonly tokens: readonly PortToken[];
   readonly maxRequestBytes: number;
   readonly maxAnswerBytes: number;
   readonly maxStreams: number;
@@ -47,20 +57,14 @@ export function checkListenOptions(options: ListenOptions): CheckedListenOptions
     "address",
     "url",
     "authToken",
+    "readOnlyToken",
     "tls",
     "maxRequestBytes",
     "maxAnswerBytes",
     "maxStreams",
   ]);
-  const {
-    address,
-    authToken,
-    tls,
-    maxRequestBytes = 32 << 20,
-    maxAnswerBytes = 32 << 20,
-    maxStreams = 1000,
-  } = options;
-  checkToken("listen", authToken);
+  const { address, tls, maxRequestBytes = 32 << 20, maxAnswerBytes = 32 << 20, maxStreams = 1000 } = options;
+  const tokens = tokensOf(options);
   if (tls !== undefined) checkKnown("the option tls of listen", tls, ["cert", "key"]);
   if (tls !== undefined && (!tls.cert || !tls.key))
     throw new TypeError("the option tls of listen needs both cert and key");
@@ -69,12 +73,27 @@ export function checkListenOptions(options: ListenOptions): CheckedListenOptions
     ...options,
     ...parseAddress(address, "address"),
     url: options.url === undefined ? undefined : originOf(options.url, tls !== undefined),
-    authToken,
+    tokens,
     tls,
     maxRequestBytes: wholeNumber("maxRequestBytes", maxRequestBytes, 256 << 20),
     maxAnswerBytes: wholeNumber("maxAnswerBytes", maxAnswerBytes, MOST_ANSWER_BYTES),
     maxStreams: wholeNumber("maxStreams", maxStreams, 1_000_000),
   };
+}
+
+function tokensOf({ authToken, readOnlyToken = [] }: ListenOptions): PortToken[] {
+  const checked = (option: string, given: unknown): string[] =>
+    Array.from(new Set([given].flat()), (token) => {
+      checkToken("listen", token, option);
+      return token;
+    });
+  const full = checked("authToken", authToken);
+  const readOnly = checked("readOnlyToken", readOnlyToken);
+  if (full.length + readOnly.length === 0)
+    throw new TypeError("listen needs at least one token in authToken");
+  if (readOnly.some((token) => full.includes(token)))
+    throw new TypeError("readOnlyToken must differ from authToken, or its clients could change everything");
+  return [...full, ...readOnly].map((token) => ({ token, isReadOnly: readOnly.includes(token) }));
 }
 
 /** The URL must have no path, because clients disagree on how to append theirs to it. */

@@ -1,57 +1,58 @@
 // Serves the database on a port, for tools and for clients in other languages. Rule: nothing of a request is read
 // until its token has been checked.
-
 import { once } from "node:events";
-import type { IncomingMessage, RequestListener, Server } from "node:http";
+import type { IncomingMessage, RequestListener, Server, ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import { hostPortText } from "../../base/host-port.js";
 import { messageOf } from "../../base/thrown.js";
-import { closeHttpServer, httpServerOf } from "../../library/for-products/admin.js";
-import { hasToken } from "../../library/for-products/files.js";
+import { closeHttpServer, httpServerOf } from "../../library/for-products/http.js";
 import type { Backend } from "../hrana/backend.js";
-import { HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
+import { DRAINING_HEADER, WATCH_PATH } from "../hrana/extensions.js";
+import { closedRefusal, HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
 import type { CheckedListenOptions, DatabaseListener } from "./listen-options.js";
+import { type OpenService, Port, unauthorized } from "./port.js";
+import { sendEvents } from "./send-events.js";
 import { sendPieces } from "./send-pieces.js";
 
-/** Connections beyond one for each stream, so that a client is told about that limit. */
+/** Connections beyond one for each stream and each watch, so that a client is told about those limits. */
 const SPARE_CONNECTIONS = 100;
 
-/** An option that programs do not have. The program `synod` adds routes with it, and renews certificates. */
+/** An option that programs do not have. With it, `synod sql serve` adds routes, and renews certificates and tokens. */
 export const OWN_SERVER = Symbol("own server");
 
 export interface OwnServer {
-  readonly [OWN_SERVER]?: (onRequest: RequestListener) => Server;
+  readonly [OWN_SERVER]?: (onRequest: RequestListener, port: Port) => Server;
 }
 
-type Service = Pick<HranaService, "answer" | "close">;
-
-/** What a port needs of a backend, beside its service. */
+/** What a port needs of a backend, beside its services. */
 export interface PortOwner extends Pick<Backend, "memory"> {
   readonly replica: { report(text: string, error: unknown): void };
 }
 
-export function listen(
-  backend: Backend,
-  options: CheckedListenOptions & OwnServer,
-): Promise<DatabaseListener> {
-  return listenFor(new HranaService(backend, options, options.url), backend, options);
+/** For `createDatabase`, which has only Hrana itself. */
+export async function listen(backend: Backend, options: CheckedListenOptions): Promise<DatabaseListener> {
+  if (options.tokens.some(({ isReadOnly }) => isReadOnly))
+    throw new TypeError(
+      "createDatabase has no read-only access: remove readOnlyToken, or move to openDatabase",
+    );
+  return listenFor(() => new HranaService(backend, options, options.url), backend, options);
 }
 
-/** The service is closed with the port. */
+/** The services are closed with the port. */
 export async function listenFor(
-  service: Service,
+  openService: OpenService,
   backend: PortOwner,
   options: CheckedListenOptions & OwnServer,
 ): Promise<DatabaseListener> {
   const { replica } = backend;
-  const { host, port, tls, maxStreams } = options;
-  const create =
-    options[OWN_SERVER] ?? ((onRequest: RequestListener) => httpServerOf("listen", tls, onRequest));
-  const server = create((request, response) => {
+  const { host, tls, maxStreams } = options;
+  const port = new Port(openService);
+  const onRequest: RequestListener = (request, response) => {
     const send = ({ status, body, large }: HttpAnswer): void => {
       // Otherwise the rest of a refused request would be read.
-      const connection = request.complete ? {} : { connection: "close" };
-      response.writeHead(status, { "content-type": "application/json", ...connection });
+      if (!request.complete || port.isDraining) response.setHeader("connection", "close");
+      if (port.isDraining) response.setHeader(DRAINING_HEADER, "1");
+      response.writeHead(status, { "content-type": "application/json" });
       if (large === undefined) response.end(body);
       else
         sendPieces(large.pieces, response, backend)
@@ -61,21 +62,23 @@ export async function listenFor(
           })
           .finally(() => large.rows.free());
     };
-    const gone = new AbortController();
-    response.on("close", () => {
-      if (!response.writableEnded) gone.abort();
-    });
-    answerTo(request, service, options, gone.signal).then(send, (error: unknown) => {
-      if (request.complete)
-        replica.report(`a request to the database has failed: ${messageOf(error)}`, error);
-      send(refusal(500, "INTERNAL_ERROR", "the request has failed: see the log of the replica"));
-    });
-  });
-  server.maxConnections = maxStreams + SPARE_CONNECTIONS;
+    answerTo(request, response, port, options).then(
+      (answer) => answer && send(answer),
+      (error: unknown) => {
+        if (request.complete)
+          replica.report(`a request to the database has failed: ${messageOf(error)}`, error);
+        if (response.headersSent) response.destroy();
+        else send(refusal(500, "INTERNAL_ERROR", "the request has failed: see the log of the replica"));
+      },
+    );
+  };
+  const server = options[OWN_SERVER]?.(onRequest, port) ?? httpServerOf("listen", tls, onRequest);
+  server.maxConnections = 2 * maxStreams + SPARE_CONNECTIONS;
+  await port.setTokens(options.tokens);
   try {
-    await once(server.listen(port, host), "listening");
+    await once(server.listen(options.port, host), "listening");
   } catch (cause) {
-    service.close();
+    await port.close();
     throw new Error(
       `the database cannot listen on ${hostPortText(options)} (${messageOf(cause)}): choose another address`,
       { cause },
@@ -87,18 +90,18 @@ export async function listenFor(
   const address = hostPortText({ host, port: (server.address() as AddressInfo).port });
   let closed: Promise<void> | undefined;
   const close = async (): Promise<void> => {
-    service.close();
-    await closeHttpServer(server);
+    await Promise.all([port.close(), closeHttpServer(server)]);
   };
   return { url: `${tls === undefined ? "http" : "https"}://${address}`, close: () => (closed ??= close()) };
 }
 
+/** Resolves with null after a watch, which has written the response itself. */
 async function answerTo(
   request: IncomingMessage,
-  service: Service,
-  { authToken, maxRequestBytes }: CheckedListenOptions,
-  gone: AbortSignal,
-): Promise<HttpAnswer> {
+  response: ServerResponse,
+  port: Port,
+  { maxRequestBytes, maxStreams }: CheckedListenOptions,
+): Promise<HttpAnswer | null> {
   const { method = "", url = "", headers } = request;
   if (headers.upgrade?.toLowerCase() === "websocket")
     return refusal(
@@ -106,12 +109,34 @@ async function answerTo(
       "PROTO_ERROR",
       "this database has no WebSocket: give its client a URL with http: or https:",
     );
-  if (!hasToken(request, authToken))
-    return refusal(
-      401,
-      "UNAUTHORIZED",
-      "the token is missing or wrong: give the client the database's token as authToken",
+  const access = port.accessOf(request);
+  if (access === undefined) return unauthorized();
+  const path = url.split("?")[0]!;
+  const isWatch = method === "GET" && path === WATCH_PATH;
+  if (isWatch && port.isDraining) return closedRefusal();
+  if (isWatch && port.watchCount >= maxStreams)
+    return refusal(503, "SQLITE_BUSY", `${maxStreams} watches are open: close some, or raise maxStreams`);
+  const gone = new AbortController();
+  const open = (isWatch ? access.watches : access.requests).add(gone);
+  response.on("close", () => {
+    open.delete(gone);
+    if (!response.writableEnded) gone.abort();
+  });
+  const service = await access.service;
+  if (isWatch && service.events !== undefined) {
+    const query = new URLSearchParams(url.slice(path.length));
+    if ([...query.keys()].some((name) => name !== "table"))
+      return refusal(
+        400,
+        "PROTO_ERROR",
+        "a watch takes only the parameter table, once for each: ?table=a&table=b",
+      );
+    return sendEvents(
+      service.events(query.size === 0 ? null : query.getAll("table"), gone.signal),
+      response,
+      gone.signal,
     );
+  }
   const chunks: Buffer[] = [];
   let bytes = 0;
   for await (const chunk of request.iterator({ destroyOnReturn: false }) as AsyncIterable<Buffer>) {
@@ -125,5 +150,5 @@ async function answerTo(
       "SQLITE_TOOBIG",
       `a request may have ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
     );
-  return service.answer(method, url.split("?")[0]!, Buffer.concat(chunks).toString(), gone, true);
+  return service.answer(method, path, Buffer.concat(chunks).toString(), gone.signal, true);
 }

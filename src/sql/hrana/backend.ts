@@ -43,7 +43,9 @@ export interface StreamSession {
   readonly extraSilenceMs?: number;
   /** The session calls this before a statement that may open a transaction. */
   onBegin: () => void;
-  beginPipeline(): void;
+  /** These two take and give the field `connection` of a pipeline, which only a lasting connection has. */
+  beginPipeline(connection?: unknown): void;
+  endPipeline?(): object;
   /** The refusal for what this pipeline has set up, and closing would drop unused. Null if there is nothing. */
   unfinished(): SqlError | null;
   /** `begin`, `commit` or `rollback` for such a statement, and otherwise any other word. */

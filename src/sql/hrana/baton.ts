@@ -1,12 +1,20 @@
 // The text by which a client continues its stream. Outside a transaction it has the stream's state, so that the stream
 // outlives a pause and a restart: some clients never open another. It grants nothing that the client's SQL could not.
 
+const OF_TRANSACTION = "-transaction";
+
 /** `state` is null in a transaction, which must not go on in autocommit if it is lost. */
-export function batonOf(id: string, state: string | null): string {
+export function batonOf(id: string, state: string | null, isInTransaction = false): string {
+  if (isInTransaction) return id + OF_TRANSACTION;
   return state === null ? id : `${id}.${state}`;
 }
 
 /** Null if it has none. */
 export function stateIn(baton: string): string | null {
   return /^[\da-f]{1,64}\.(.{1,1000})$/.exec(baton)?.[1] ?? null;
+}
+
+/** With such a baton, only the end of the transaction can commit anything. Releases before 0.7.0 give none. */
+export function isOfTransaction(baton: string): boolean {
+  return baton.endsWith(OF_TRANSACTION);
 }

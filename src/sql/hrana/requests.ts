@@ -39,6 +39,8 @@ export interface Pipeline {
   /** Null for a new stream. */
   readonly baton: string | null;
   readonly requests: readonly StreamRequest[];
+  /** See `extensions.ts`. */
+  readonly connection?: unknown;
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -47,9 +49,10 @@ const MOST_NESTING = 100;
 
 /** A cursor's body is read as a pipeline of one batch. Throws `BadRequest`. */
 export function readPipeline(body: string, isCursor: boolean): Pipeline {
-  const { baton = null, requests, batch } = objectIn(parsed(body), "the body");
+  const { baton = null, requests, batch, connection } = objectIn(parsed(body), "the body");
   return {
     baton: baton === null ? null : textIn(baton, "baton"),
+    connection,
     requests: isCursor
       ? [readRequest({ type: "batch", batch })]
       : listIn(requests, "requests").map(readRequest),
@@ -156,23 +159,23 @@ function unknownType(what: string, type: unknown): BadRequest {
   return new BadRequest(`no ${what} has the type ${JSON.stringify(type ?? null).slice(0, 40)}`);
 }
 
-function objectIn(given: unknown, what: string): Fields {
+export function objectIn(given: unknown, what: string): Fields {
   if (typeof given === "object" && given !== null && !Array.isArray(given)) return given as Fields;
   throw new BadRequest(`${what} must be an object`);
 }
 
-function listIn(given: unknown, what: string): unknown[] {
+export function listIn(given: unknown, what: string): unknown[] {
   if (Array.isArray(given)) return given;
   throw new BadRequest(`${what} must be a list`);
 }
 
 /** Without halves of surrogate pairs, which the log's UTF-8 cannot have. */
-function textIn(given: unknown, what: string): string {
+export function textIn(given: unknown, what: string): string {
   if (typeof given === "string") return given.toWellFormed();
   throw new BadRequest(`${what} must be a string`);
 }
 
-function integerIn(given: unknown, what: string): number {
+export function integerIn(given: unknown, what: string): number {
   if (Number.isSafeInteger(given)) return given as number;
   throw new BadRequest(`${what} must be a whole number`);
 }

@@ -1,8 +1,10 @@
 // Writes the responses of Hrana as JSON. `JSON.stringify` alone would turn infinity into null, and -0 into 0.
+
 import { StringDecoder } from "node:string_decoder";
 import type { LentValue } from "../queries/packed-rows.js";
 import { type Column, lentRowsOf, type Outcome, type Result } from "../queries/results.js";
 import { SqlError } from "../queries/sql-error.js";
+import type { StoredValue } from "../queries/stored-value.js";
 
 /** A multiple of three, so that the slices of a blob can be encoded one by one. */
 const SLICE_BYTES = 6 << 10;
@@ -30,6 +32,8 @@ export interface PipelineResponse {
   /** Where the client must send the baton, if only one replica knows it. */
   readonly baseUrl?: string | undefined;
   readonly results: readonly (StreamResponse | SqlError)[];
+  /** See `extensions.ts`. */
+  readonly connection?: object | undefined;
 }
 
 /** The first one; undefined if it has none. */
@@ -39,10 +43,10 @@ export function errorIn(result: StreamResponse | SqlError): SqlError | undefined
 }
 
 /** In parts. Packed rows come one by one, and their long values in slices. */
-export function* pipelineJson({ baton, baseUrl, results }: PipelineResponse): Generator<string> {
+export function* pipelineJson({ baton, baseUrl, results, connection }: PipelineResponse): Generator<string> {
   yield `{"baton":${JSON.stringify(baton)},"base_url":${JSON.stringify(baseUrl ?? null)},"results":[`;
   yield* listOf(results, responseJson);
-  yield "]}";
+  yield connection === undefined ? "]}" : `],"connection":${JSON.stringify(connection)}}`;
 }
 
 /** The answer to a pipeline of one batch, as the lines of a cursor. */
@@ -171,6 +175,11 @@ function* blobJson(blob: Uint8Array): Generator<string> {
 function* slicesOf({ buffer, byteOffset, length }: Uint8Array): Generator<Buffer> {
   for (let at = 0; at < length; at += SLICE_BYTES)
     yield Buffer.from(buffer, byteOffset + at, Math.min(SLICE_BYTES, length - at));
+}
+
+/** For an argument. As in SQLite, NaN is NULL. */
+export function storedValueJson(value: StoredValue): string {
+  return isPlain(value) ? valueJson(Number.isNaN(value) ? null : value) : [...blobJson(value)].join("");
 }
 
 function valueJson(value: PlainValue): string {

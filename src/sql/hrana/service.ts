@@ -30,7 +30,7 @@ const LINGER_MS = 30_000;
 const MOST_SPENT_BATONS = 10_000;
 const EXPIRED_BATON = "expired";
 const PIPELINES = ["/v2/pipeline", "/v3/pipeline"];
-const CURSOR = "/v3/cursor";
+export const CURSOR = "/v3/cursor";
 /** Clients ask for these to learn the versions. */
 const PROBES = ["/health", "/v2", "/v3"];
 
@@ -53,6 +53,17 @@ export function workHasEnded(): HttpAnswer {
 
 export function isPipeline(method: string, path: string): boolean {
   return method === "POST" && PIPELINES.includes(path);
+}
+
+/** Null for a pipeline or a cursor. */
+export function answerWithoutSql(method: string, path: string): HttpAnswer | null {
+  if (method === "GET" && PROBES.includes(path)) return { status: 200, body: "" };
+  if (method === "POST" && (PIPELINES.includes(path) || path === CURSOR)) return null;
+  return refusal(
+    404,
+    "NOT_FOUND",
+    "this database speaks Hrana 2 and 3 over HTTP with JSON: give its client a URL without a path",
+  );
 }
 
 export function writerFor(path: string): (response: PipelineResponse) => Iterable<string> {
@@ -80,6 +91,7 @@ export class HranaService {
   #running = 0;
   /** Once this is set, new pipelines are refused, and `#waiting` stays empty. */
   #isClosed = false;
+  #isDraining = false;
 
   /** `url` is where clients must continue a stream that only this replica has. */
   constructor(backend: Backend, limits: ServiceLimits, url?: string) {
@@ -103,13 +115,8 @@ export class HranaService {
     takesPieces = false,
     backend = this.#backend,
   ): Promise<HttpAnswer> {
-    if (method === "GET" && PROBES.includes(path)) return { status: 200, body: "" };
-    if (method !== "POST" || !(PIPELINES.includes(path) || path === CURSOR))
-      return refusal(
-        404,
-        "NOT_FOUND",
-        "this database speaks Hrana 2 and 3 over HTTP with JSON: give its client a URL without a path",
-      );
+    const plain = answerWithoutSql(method, path);
+    if (plain !== null) return plain;
     try {
       return await this.#run(
         readPipeline(body, path === CURSOR),
@@ -129,6 +136,18 @@ export class HranaService {
     this.#take(baton)?.close();
   }
 
+  /** Whether closing it now would cost no client a call, a transaction or a temporary table. */
+  get isIdle(): boolean {
+    return (
+      this.#running === 0 && [...this.#waiting.values()].every(({ stream }) => stream.idleState !== null)
+    );
+  }
+
+  /** From now on, only the streams that it keeps can go on. */
+  drain(): void {
+    this.#isDraining = true;
+  }
+
   /** Rolls back all transactions. Requests that are running get their answers. */
   close(): void {
     this.#isClosed = true;
@@ -136,7 +155,7 @@ export class HranaService {
   }
 
   async #run(
-    { baton, requests }: Pipeline,
+    request: Pipeline,
     write: (response: PipelineResponse) => Iterable<string>,
     gone: CancelSignal | undefined,
     takesPieces: boolean,
@@ -144,7 +163,9 @@ export class HranaService {
   ): Promise<HttpAnswer> {
     const { maxAnswerBytes, maxStreams } = this.#limits;
     if (this.#isClosed) return closedRefusal();
+    const { baton } = request;
     const kept = this.#take(baton);
+    if (kept === undefined && this.#isDraining) return closedRefusal();
     if (kept === undefined && this.#running + this.#waiting.size >= maxStreams)
       return refusal(503, "SQLITE_BUSY", `${maxStreams} streams are open: close some, or raise maxStreams`);
     const stream = kept ?? this.#open(baton, backend);
@@ -162,14 +183,14 @@ export class HranaService {
     gone?.addEventListener("abort", abandon);
     this.#running += 1;
     try {
-      const results = await stream.answer(requests, maxAnswerBytes);
+      const response = await stream.answer(request, maxAnswerBytes);
       const isCutOff = this.#isClosed && !stream.isClosed && stream.idleState === null;
       // Without a baton, some clients would send the rest of their transaction to another replica as a new stream.
       const last = isCutOff ? EXPIRED_BATON : null;
       if (this.#isClosed || gone?.aborted) stream.close();
       const next = stream.isClosed ? last : this.#keep(stream);
       const baseUrl = next !== null && this.#waiting.has(next) ? this.#url : undefined;
-      const pipeline = { baton: next, baseUrl, results };
+      const pipeline = { baton: next, baseUrl, ...response };
       if (takesPieces && rows.isLarge)
         return { status: 200, body: "", large: { pieces: inPieces(write(pipeline)), rows }, pipeline };
       const body = textOf(write(pipeline));
@@ -203,7 +224,7 @@ export class HranaService {
     const { replica, idleTransactionMs } = this.#backend;
     const { clock, options } = replica;
     const { idleState } = stream;
-    const baton = batonOf(options.randomHex(16), idleState);
+    const baton = batonOf(options.randomHex(16), idleState, !stream.isAutocommit);
     if (idleState !== null && !stream.hasStoredSql) return baton;
     const expiresAt = clock.now() + idleTransactionMs + LINGER_MS + stream.extraSilenceMs;
     const timer = clock.at(expiresAt, () => this.closeStream(baton));

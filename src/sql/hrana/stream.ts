@@ -2,8 +2,8 @@
 import { NO_RESULT, type Outcome, type Result } from "../queries/results.js";
 import { orError, orThrow, SqlError, tooBig } from "../queries/sql-error.js";
 import type { Query, StreamSession, WholeTransaction } from "./backend.js";
-import type { BatchStep, Condition, SqlSource, Stmt, StreamRequest } from "./requests.js";
-import { errorIn, type StreamResponse } from "./responses.js";
+import type { BatchStep, Condition, Pipeline, SqlSource, Stmt, StreamRequest } from "./requests.js";
+import { errorIn, type PipelineResponse, type StreamResponse } from "./responses.js";
 
 /** This limits the total size of the texts that one stream has stored. */
 const MOST_STORED_BYTES = 32 << 20;
@@ -44,6 +44,10 @@ export class Stream {
     return this.#session.idleState;
   }
 
+  get isAutocommit(): boolean {
+    return this.#session.isAutocommit;
+  }
+
   get extraSilenceMs(): number {
     return this.#session.extraSilenceMs ?? 0;
   }
@@ -54,15 +58,15 @@ export class Stream {
 
   /** The rows of all results may have about `mostBytes`. */
   async answer(
-    requests: readonly StreamRequest[],
+    { requests, connection }: Pipeline,
     mostBytes: number,
-  ): Promise<(StreamResponse | SqlError)[]> {
+  ): Promise<Pick<PipelineResponse, "results" | "connection">> {
     this.#leftBytes = mostBytes;
     const results: (StreamResponse | SqlError)[] = [];
     const wasAutocommit = this.#session.isAutocommit;
     const closes = requests.some(({ type }) => type === "close");
     this.#lastRequest = closes ? requests.findLast(({ type }) => WITH_STATEMENTS.includes(type)) : undefined;
-    this.#session.beginPipeline();
+    this.#session.beginPipeline(connection);
     for (const request of requests) {
       try {
         if (this.isClosed) throw new SqlError("STREAM_CLOSED", "the stream is closed");
@@ -73,7 +77,7 @@ export class Stream {
         results.push(error);
       }
     }
-    return results;
+    return { results, connection: this.#session.endPipeline?.() };
   }
 
   close(): void {

@@ -24,7 +24,7 @@ const VALUES = [
 ];
 const insert = (name) => ({ sql: "INSERT INTO parent (name) VALUES (?)", args: [name] });
 
-const hasPages = process.env.OPENER === "openDatabase";
+const hasPages = process.env.OPENER !== "createDatabase";
 const TEXTS = JSON.stringify([
   null,
   "",

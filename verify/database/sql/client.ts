@@ -8,6 +8,7 @@ import { trace } from "../../search/current-run.js";
 import { isSqlError, marked } from "./history.js";
 import { LastingStream } from "./lasting-stream.js";
 import { DONE, failed, resultOf } from "./native.js";
+import type { PortUsers } from "./port-users.js";
 import { GONE, type Server, type Stage } from "./stage.js";
 import { type Drawn, plain } from "./statements.js";
 import { asFailure, StreamUser, saysUndone } from "./stream-user.js";
@@ -66,6 +67,19 @@ export class Client {
         exclusive: Number(hasMigrators),
       })
     ]();
+  }
+
+  async actThroughPort(users: PortUsers): Promise<void> {
+    const stage = this.#stage;
+    const { dice, statements } = stage;
+    const acts = {
+      lasting: () => new StreamUser(stage, this.#number, new LastingStream(stage, users)).use(),
+      stream: () => new StreamUser(stage, this.#number, users.client.stream()).use(),
+      batch: () => this.batch(users.client, [statements.any(false), statements.write()], dice.chance(0.7)),
+      script: () => this.#script(users.client, [statements.write(), statements.write()]),
+      analyst: () => users.analyze(),
+    };
+    await acts[dice.chooseWeighted("portAct", { lasting: 4, stream: 2, batch: 4, script: 2, analyst: 1 })]();
   }
 
   /** One that goes away after a while, as with an aborted `fetch`. */

@@ -1,7 +1,7 @@
 // A connection of `database.sqlite3` in the shape of a stream. It checks the promises on which ORMs count.
 
 import assert from "node:assert/strict";
-import type { RemoteConnection } from "../../../src/database/program/remote-connection.js";
+import type { Sqlite3Connection } from "../../../src/database/program/sqlite3/calls.js";
 import { plainQuery } from "../../../src/database/tasks/runner.js";
 import type { Query as BoundQuery } from "../../../src/sql/hrana/backend.js";
 import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-for-tests.js";
@@ -14,30 +14,35 @@ export function boundQuery({ sql, args }: Exclude<Query, string>): BoundQuery {
   return { ...plainQuery(sql), ...bound, wantsRows: true, hasOptionalArguments: true };
 }
 
+/** A program with a replica of its own, or a client of the ports. */
+export interface ConnectionOwner extends Pick<Server, "whileAlive">, Partial<Pick<Server, "program">> {
+  connect(): Sqlite3Connection;
+}
+
 export class LastingStream implements UsedStream {
   readonly isLasting = true;
   readonly guardsRebuilds = true;
   readonly #stage: Stage;
-  readonly #server: Server;
-  #opened: RemoteConnection | undefined;
+  readonly #owner: ConnectionOwner;
+  #opened: Sqlite3Connection | undefined;
 
-  constructor(stage: Stage, server: Server) {
+  constructor(stage: Stage, owner: ConnectionOwner) {
     this.#stage = stage;
-    this.#server = server;
+    this.#owner = owner;
   }
 
   /** The first call opens it, because the program may be stalled until then. */
-  get #connection(): RemoteConnection {
-    this.#opened ??= this.#server.connect();
+  get #connection(): Sqlite3Connection {
+    this.#opened ??= this.#owner.connect();
     return this.#opened;
   }
 
   execute(query: Exclude<Query, string>): Promise<Rows> {
-    return this.#server.whileAlive(() => this.#execute(query));
+    return this.#owner.whileAlive(() => this.#execute(query));
   }
 
   pipeline(request: Request): Promise<object[]> {
-    return this.#server.whileAlive(async () => {
+    return this.#owner.whileAlive(async () => {
       const connection = this.#connection;
       if (request.type === "close") connection.close();
       if (request.type === "execute") await this.#execute({ ...request.stmt, args: [] });
@@ -55,7 +60,7 @@ export class LastingStream implements UsedStream {
     if (interrupts) connection.interrupt();
     const outcome = await running;
     // Without the replica, nothing knows the savepoints.
-    const isOrphaned = !this.#server.program.replica.takesCalls;
+    const isOrphaned = this.#owner.program?.replica.takesCalls === false;
     const commits = sql.endsWith("COMMIT") || (sql.endsWith("RELEASE outer") && !isOrphaned);
     if (commits) assert.ok(connection.state.isAutocommit, `leavesNoTransaction: it is open after ${sql}`);
     // A close rolls back a BEGIN that is on its way, and no statement can follow it.

@@ -19,6 +19,7 @@ import { Client, statementsIn } from "./client.js";
 import { checkIdleBorder } from "./idle-border.js";
 import { killWork } from "./killing-operator.js";
 import { NativeConnection } from "./native.js";
+import { PortUsers } from "./port-users.js";
 import { hangProgram, killReplicaThread, stallPrograms } from "./program-faults.js";
 import { readRecently } from "./recent-reader.js";
 import { serveBesideSickReplica } from "./sick-replica.js";
@@ -43,10 +44,13 @@ function serveClients(stage: Stage): Promise<void> {
     if (stage.importedFile === undefined) await commit(stage.firstScript);
     stage.watchers.begin();
     await actOnce();
-    await disturbed(stage, clients);
+    const users = stage.dice.decide("usesPorts", 0.35) ? new PortUsers(stage) : null;
+    if (users !== null) await Promise.all(clients.map((client) => client.actThroughPort(users)));
+    await disturbed(stage, clients, users);
     await untilMended(world, reach);
     if (stage.dice.decide("leavesOneBehind", 0.3)) await leaveBehind(stage, clients[0]!);
     await untilQuestionsExpire(stage);
+    await users?.finish();
     if (stage.dice.decide("programHangs", 0.05)) await hangProgram(stage, clients[0]!);
     else await serveBesideSickReplica(stage, clients);
     await untilMended(world, reach);
@@ -119,12 +123,14 @@ async function actSomewhere({ world, dice, servers }: Stage, client: Client): Pr
   if (serving.length > 0) await client.act(servers.get(dice.pick(serving).id)!);
 }
 
-async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void> {
-  const { dice, world, faults } = stage;
+async function disturbed(stage: Stage, clients: readonly Client[], users: PortUsers | null): Promise<void> {
+  const { dice, world, faults, ports } = stage;
+  ports.isFaulty = users !== null && injects("connections to the ports fail");
   stage.isCalm = false;
   let isOver = false;
   const work = async (client: Client): Promise<void> => {
-    for (; !isOver; await world.sleep(dice.pick([1, 1, 50, 400]))) await actSomewhere(stage, client);
+    for (; !isOver; await world.sleep(dice.pick([1, 1, 50, 400])))
+      await (users !== null && dice.chance(0.6) ? client.actThroughPort(users) : actSomewhere(stage, client));
   };
   const disturb = async (): Promise<void> => {
     for (let i = 0; i < FAULTS; i += 1) {
@@ -149,6 +155,7 @@ async function disturbed(stage: Stage, clients: readonly Client[]): Promise<void
     ...readers,
     ...clients.map(work),
   ]);
+  ports.isFaulty = false;
 }
 
 /** For a while, workers die, and the leader keeps taking the lock away without telling its holder. */

@@ -13,7 +13,7 @@ import { SimulatedThreads } from "../../../src/database/replica/workers/threads-
 import { SimulatedSync } from "../../../src/database/sync-for-tests.js";
 import type { InPlace } from "../../../src/database/tasks/in-place.js";
 import type { Ran, Run } from "../../../src/database/tasks/messages.js";
-import { killedByOperator } from "../../../src/database/tasks/signals.js";
+import { abandoned, killedByOperator } from "../../../src/database/tasks/signals.js";
 import { type Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import type { HranaService } from "../../../src/sql/hrana/service.js";
 import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
@@ -28,6 +28,7 @@ import { BorderWatch } from "./border-watch.js";
 import { FinalReads } from "./final-reads.js";
 import { History } from "./history.js";
 import { drawImportedFile } from "./imported-file.js";
+import { PortNetwork } from "./port-network.js";
 import { CRASHED, ProgramThread } from "./program-thread.js";
 import { type Situation, SQL_SITUATIONS } from "./situations.js";
 import { Statements } from "./statements.js";
@@ -77,6 +78,7 @@ export class Stage {
   readonly dice: Dice;
   readonly world: PageCluster;
   readonly faults: Faults;
+  readonly ports: PortNetwork;
   readonly archive: ArchiveCheck;
   readonly history: History;
   readonly statements: Statements;
@@ -97,6 +99,7 @@ export class Stage {
 
   constructor(seed: number) {
     this.dice = streamOf(seed, "workload");
+    this.ports = new PortNetwork(() => this.world, this.dice.fork("ports"), this.reach);
     this.archive = new ArchiveCheck(seed);
     const onStart = (life: PageLife): void => void this.servers.set(life.id, this.#assemble(life));
     this.statements = new Statements(this.dice.fork("statements"));
@@ -125,6 +128,8 @@ export class Stage {
   excuse({ code, message }: Pick<Failure, "code" | "message">, sql: string): void {
     const isExplained =
       OF_FAULTS.includes(code) ||
+      // Its token was removed.
+      (this.ports.isFaulty && message.includes(abandoned().message)) ||
       (code === "SQLITE_FULL" && this.faults.hasFilledDisk) ||
       (code === "SQLITE_INTERRUPT" &&
         (sql.includes(ENDLESS) || message.includes(killedByOperator().message)));
@@ -155,6 +160,7 @@ export class Stage {
       ...TIMEOUTS,
       maxAgeMs: this.maxAgeMs,
     });
+    this.ports.add(life, sessions);
     const thread = new ProgramThread(world, life, dice.fork("program"));
     const program = programOf(life, {
       sessions,

@@ -3,7 +3,9 @@
 
 import { hostPortText, isLoopback } from "../../../base/host-port.js";
 import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
+import { CONFIRMED_FOR_MS } from "../../../database/client/router.js";
 import type { DatabaseOptions } from "../../../database/program/api.js";
+import type { DrainTimes } from "../../../sql/api/port.js";
 import { UsageError } from "../../failures.js";
 import { parseDuration } from "../../format/go-duration.js";
 import { planBackups } from "../../serve/backup-settings.js";
@@ -22,10 +24,13 @@ export interface SqlPlan {
   readonly advertisedUrl: string | undefined;
   readonly metricsUrl: HostUrl | undefined;
   readonly maxStreams: number;
+  readonly drain: DrainTimes;
   readonly tls: TlsPlan;
   readonly warnings: readonly string[];
 }
 
+/** By then, `connectDatabase` sends this replica no further write. */
+const SHUTDOWN_DELAY_MS = 2 * CONFIRMED_FOR_MS;
 const OF_CLUSTERS = /peer-|^(?:cluster-size|replace-after|name)$/;
 /** Variables of `synod serve` that form a cluster or restrict access. */
 const NEVER_IGNORED =
@@ -71,6 +76,7 @@ export function planServer(
     advertisedUrl: advertisedUrl(settings, clientUrl),
     metricsUrl,
     maxStreams: streamsIn(get("max-streams")),
+    drain: drainOf(settings),
     tls: tlsOf(settings, clientUrl),
     warnings,
   };
@@ -157,10 +163,20 @@ function urlIn({ text, source }: Given): HostUrl {
   return parseUrl(text.trim(), source);
 }
 
-function millisecondsIn({ text, source }: Given): number {
+function drainOf(settings: AllSettings): DrainTimes {
+  const delay = settings.get("shutdown-delay");
+  // The clients of a single replica have nowhere to go.
+  const standardMs = settings.has("discover") ? SHUTDOWN_DELAY_MS : 0;
+  return {
+    delayMs: delay === undefined ? standardMs : millisecondsIn(delay, 0),
+    timeoutMs: millisecondsIn(orStandard(settings, "shutdown-timeout"), 0),
+  };
+}
+
+function millisecondsIn({ text, source }: Given, leastMs = 1): number {
   const ms = parseDuration(text);
-  if (ms !== null && ms >= 1 && ms <= MAX_TIMER_MS) return Math.round(ms);
-  throw new UsageError(`${source} is "${text}"; use a duration from 1ms to 596h, such as 30s`);
+  if (ms !== null && ms >= leastMs && ms <= MAX_TIMER_MS) return Math.round(ms);
+  throw new UsageError(`${source} is "${text}"; use a duration from ${leastMs}ms to 596h, such as 30s`);
 }
 
 function streamsIn({ text, source }: Given): number {

@@ -1,13 +1,16 @@
 // Opens the ports of `synod sql serve`: one for clients, and perhaps one for metrics.
+
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type RequestListener, type Server } from "node:http";
 import { createServer as createSecureServer } from "node:https";
 import { messageOf } from "../../../base/thrown.js";
 import type { ServedDatabase } from "../../../database/open-database.js";
+import type { Administered } from "../../../library/admin/administered.js";
 import { answerRoute, type Caller, refuse } from "../../../library/admin/routes.js";
 import { hasToken } from "../../../library/node/network/tokens.js";
-import type { DatabaseListener, ListenOptions } from "../../../sql/api/listen-options.js";
+import type { DatabaseListener, ListenOptions, PortToken } from "../../../sql/api/listen-options.js";
 import { OWN_SERVER, type OwnServer } from "../../../sql/api/listener.js";
+import type { Port } from "../../../sql/api/port.js";
 import type { Credentials } from "../../../transport/tls/credentials.js";
 import { CommandFailed } from "../../failures.js";
 import { type HostUrl, listenHost } from "../../serve/urls.js";
@@ -18,45 +21,58 @@ const KEEP_ALIVE_MS = 75_000;
 const MOST_MONITORS = 100;
 
 export interface Tokens {
-  readonly client: string;
-  readonly admin: string | undefined;
+  readonly clients: readonly PortToken[];
+  readonly admins: readonly string[];
 }
 
-function callerOf(request: IncomingMessage, { client, admin }: Tokens): Caller {
-  if (hasToken(request, client)) return "client";
-  return admin !== undefined && hasToken(request, admin) ? "admin" : "stranger";
+export interface ClientPort {
+  readonly listener: DatabaseListener;
+  readonly port: Port;
+}
+
+/** A backup takes the replica's disk, and has deleted rows in its free pages, so a read-only token gets none. */
+function callerOf(request: IncomingMessage, port: Port, { admins }: Tokens): Caller {
+  const access = port.accessOf(request);
+  if (access !== undefined) return access.isReadOnly ? "reader" : "client";
+  return admins.some((token) => hasToken(request, token)) ? "admin" : "stranger";
 }
 
 export async function listenForClients(
   database: ServedDatabase,
+  administered: Administered,
   plan: SqlPlan,
   tokens: Tokens,
   credentials: Credentials | undefined,
-): Promise<DatabaseListener> {
-  const administered = await database.administered();
+): Promise<ClientPort> {
+  const having = (isReadOnly: boolean): string[] =>
+    tokens.clients.filter((each) => each.isReadOnly === isReadOnly).map(({ token }) => token);
+  let opened: Port | undefined;
   const options: ListenOptions & OwnServer = {
     address: listenAddress(plan.clientUrl),
     url: plan.advertisedUrl,
-    authToken: tokens.client,
+    authToken: having(false),
+    readOnlyToken: having(true),
     maxStreams: plan.maxStreams,
-    [OWN_SERVER]: (answerSql) =>
-      serverOf(credentials, (request, response) => {
-        const caller = callerOf(request, tokens);
-        if (!answerRoute(administered, caller, request, response)) answerSql(request, response);
-      }),
+    [OWN_SERVER](answerSql, port) {
+      opened = port;
+      return serverOf(credentials, (request, response) => {
+        if (!answerRoute(administered, callerOf(request, port, tokens), request, response))
+          answerSql(request, response);
+      });
+    },
   };
-  return database.listen(options).catch((error: unknown) => {
+  const listener = await database.listen(options).catch((error: unknown) => {
     throw new CommandFailed(`--listen-client-urls: ${messageOf(error)}`);
   });
+  return { listener, port: opened! };
 }
 
 /** The port stays open until the process exits. */
 export async function listenForMonitors(
-  database: ServedDatabase,
+  administered: Administered,
   url: HostUrl,
   credentials: Credentials | undefined,
 ): Promise<void> {
-  const administered = await database.administered();
   const server = serverOf(url.isSecure ? credentials : undefined, (request, response) => {
     if (!answerRoute(administered, "monitor", request, response))
       refuse(response, 404, "this port serves /livez, /readyz, /status and /metrics");

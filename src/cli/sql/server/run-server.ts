@@ -1,11 +1,15 @@
 // `synod sql serve`: runs one replica in this process until it stops, and says why it has.
 
+import { statSync } from "node:fs";
 import { hostname } from "node:os";
 import type { Logger } from "pino";
 import { isForeseen } from "../../../base/thrown.js";
-import { openServedDatabase } from "../../../database/open-database.js";
+import { openServedDatabase, type ServedDatabase } from "../../../database/open-database.js";
+import { NodeClock } from "../../../library/node/node-clock.js";
 import { MemberRemoved } from "../../../library/replica/members/member-error.js";
 import { processRegistry } from "../../../server/etcd/metrics/process-registry.js";
+import type { PortToken } from "../../../sql/api/listen-options.js";
+import type { Port } from "../../../sql/api/port.js";
 import { CommandFailed, explained, REMOVED_STATUS, UsageError } from "../../failures.js";
 import { makeExitCertain } from "../../serve/certain-exit.js";
 import { isJsonLog, printReady } from "../../serve/log-output.js";
@@ -15,11 +19,12 @@ import { logFormatOf, logLevelOf } from "../../serve/serve-plan.js";
 import type { AllSettings } from "../../serve/settings-sources.js";
 import { stopAsked } from "../../serve/signals.js";
 import { Systemd } from "../../serve/systemd.js";
-import { optionalToken, readToken } from "../token.js";
+import { clientTokens, parseTokens, tokensIn } from "../token.js";
 import { planServer, type SqlPlan } from "./plan.js";
 import { listenForClients, listenForMonitors, type Tokens } from "./ports.js";
 import { orStandard } from "./settings.js";
 import { readStandIn } from "./stand-in.js";
+import { followTokenFile } from "./token-file.js";
 
 export async function runServer(settings: AllSettings): Promise<void> {
   const name = settings.get("name")?.text ?? hostname();
@@ -42,16 +47,47 @@ export async function runServer(settings: AllSettings): Promise<void> {
   }
 }
 
-function readTokens(settings: AllSettings): Tokens {
-  const client = readToken(settings.get("token-file")?.text);
-  const admin = optionalToken(settings.get("admin-token-file")?.text, "SYNOD_ADMIN_TOKEN");
-  if (admin !== client) return { client, admin };
+interface GivenTokens extends Tokens {
+  readonly clientFile: string | undefined;
+}
+
+function readTokens(settings: AllSettings): GivenTokens {
+  const clientFile = settings.get("token-file")?.text;
+  const given = tokensIn(settings.get("admin-token-file")?.text, "SYNOD_ADMIN_TOKEN");
+  if (given.some(({ isReadOnly }) => isReadOnly))
+    throw new UsageError("an admin token cannot be read-only: list it among those of clients");
+  const admins = given.map(({ token }) => token);
+  return { clientFile, admins, clients: apartFrom(admins, clientTokens(clientFile)) };
+}
+
+function apartFrom(admins: readonly string[], clients: PortToken[]): PortToken[] {
+  if (!clients.some(({ token }) => admins.includes(token))) return clients;
   throw new UsageError(
-    'the admin token must differ from that of clients, or each of them could remove replicas: make another with "openssl rand -hex 16"',
+    'the admin token must differ from those of clients, or they could remove replicas: make another with "openssl rand -hex 16"',
   );
 }
 
-async function serve(plan: SqlPlan, tokens: Tokens, logger: Logger): Promise<void> {
+function followTokens(
+  { clientFile: path, clients, admins }: GivenTokens,
+  port: Port,
+  { setAlarm }: ServedDatabase,
+  logger: Logger,
+): void {
+  // A pipe can be read only once.
+  if (path === undefined || statSync(path, { throwIfNoEntry: false })?.isFile() === false) return;
+  void followTokenFile({
+    path,
+    tokens: clients,
+    parse: (text) => apartFrom(admins, parseTokens(text, path)),
+    async onChange(tokens) {
+      await port.setTokens(tokens);
+      logger.info({ tokens: tokens.length }, "the tokens of clients have changed");
+    },
+    setAlarm,
+  });
+}
+
+async function serve(plan: SqlPlan, tokens: GivenTokens, logger: Logger): Promise<void> {
   const stop = stopAsked();
   await makeExitCertain().catch((error) => logger.debug({ error }, "cannot exit without Node.js's cleanup"));
   const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
@@ -67,11 +103,26 @@ async function serve(plan: SqlPlan, tokens: Tokens, logger: Logger): Promise<voi
   };
   try {
     // The ports open first, so that probes get answers while the replica waits for the others.
-    const listener = await listenForClients(database, plan, tokens, clients?.credentials);
-    if (plan.metricsUrl) await listenForMonitors(database, plan.metricsUrl, clients?.credentials);
+    let isStopping = false;
+    const administered = { ...(await database.administered()), isStopping: () => isStopping };
+    const { listener, port } = await listenForClients(
+      database,
+      administered,
+      plan,
+      tokens,
+      clients?.credentials,
+    );
+    if (plan.metricsUrl) await listenForMonitors(administered, plan.metricsUrl, clients?.credentials);
+    followTokens(tokens, port, database, logger);
     const reason = await Promise.race([stop, run()]);
     logger.info({ reason }, "shutting down");
     void systemd.stopping();
+    isStopping = true;
+    if (!(await port.drain(new NodeClock(), plan.drain)))
+      logger.warn(
+        {},
+        "some clients have not finished within --shutdown-timeout, and their transactions are rolled back",
+      );
     await listener.close();
   } finally {
     await database.close();

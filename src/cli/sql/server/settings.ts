@@ -21,7 +21,7 @@ export const SQL_SETTINGS: readonly Setting[] = [
     "dir",
     "in place of --data-dir: that of a stopped application, whose replica this then runs",
   ),
-  own("token-file", "file", "file with the token that clients need"),
+  own("token-file", "file", "file with the tokens of clients, one on each line; read again when it changes"),
   own("admin-token-file", "file", "file with the token for synod admin, in place of SYNOD_ADMIN_TOKEN"),
   own("listen-client-urls", "url", "URL to listen on for clients", "http://localhost:8080"),
   own(
@@ -74,7 +74,18 @@ export const SQL_SETTINGS: readonly Setting[] = [
     "take a word in double quotes for a text if it names no column",
     "false",
   ),
-  own("max-streams", "number", "how many calls and transactions may be open at a time", "1000"),
+  own(
+    "max-streams",
+    "number",
+    "how many calls and transactions may be open at a time for each token",
+    "1000",
+  ),
+  own(
+    "shutdown-delay",
+    "duration",
+    "how long all calls are still served after SIGTERM, while /readyz fails (default: 2s with --discover, otherwise 0s)",
+  ),
+  own("shutdown-timeout", "duration", "how long open transactions then get to finish", "10s"),
   shared("log-level"),
   shared("log-format"),
 ];

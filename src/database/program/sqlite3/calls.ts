@@ -5,18 +5,32 @@ import { queueMicrotask } from "../../../runtime/timers.js";
 import type { Query } from "../../../sql/hrana/backend.js";
 import type { Outcome } from "../../../sql/queries/results.js";
 import { SqlError } from "../../../sql/queries/sql-error.js";
-import type { RemoteConnection } from "../remote-connection.js";
+import type { ConnectionState } from "../../border/calls.js";
 import { sqlite3ErrorOf } from "./values.js";
+
+/** A lasting connection, in the replica's thread or behind a port. It takes one call at a time. */
+export interface Sqlite3Connection {
+  readonly state: Pick<ConnectionState, "isAutocommit" | "values">;
+  now(): number;
+  /** The last two say where the call stands among those of its connection. */
+  execute(query: Query, calledAt?: number, isReadBehind?: () => boolean): Promise<Outcome>;
+  script(sql: string): Promise<Outcome>;
+  check(sql: string): Promise<Outcome>;
+  noteReadBehind(): void;
+  setPatience(ms: number): void;
+  interrupt(): void;
+  close(): void;
+}
 
 export type Callback = (...results: never[]) => void;
 /** Resolves with what the callback gets after its null. */
-export type Work = (connection: RemoteConnection) => unknown[] | Promise<unknown[]>;
+export type Work = (connection: Sqlite3Connection) => unknown[] | Promise<unknown[]>;
 
 /** The replica's thread would otherwise keep each connection that the program drops without closing it. */
-const dropped = new FinalizationRegistry<RemoteConnection>((connection) => connection.close());
+const dropped = new FinalizationRegistry<Sqlite3Connection>((connection) => connection.close());
 
 export class Calls {
-  readonly connection: RemoteConnection;
+  readonly connection: Sqlite3Connection;
   /** The queue has no limit, because refusing one call of a queued transaction would commit the others. */
   #last: Promise<void> = Promise.resolve();
   /** How many queued calls that have not begun look like reads. */
@@ -25,7 +39,7 @@ export class Calls {
   /** What all calls get once the connection is closed. */
   refusal: SqlError | null = null;
 
-  constructor(connection: RemoteConnection) {
+  constructor(connection: Sqlite3Connection) {
     this.connection = connection;
     dropped.register(this, connection);
   }

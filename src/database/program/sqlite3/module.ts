@@ -3,9 +3,9 @@ import { EventEmitter } from "node:events";
 import { queueMicrotask } from "../../../runtime/timers.js";
 import { orThrow, refused } from "../../../sql/queries/sql-error.js";
 import { Code, sqliteError } from "../../engine/codes.js";
-import type { ProgramSide } from "../program-side.js";
+import type { StreamValues } from "../../engine/stream-values.js";
 import type { Sqlite3Database, Sqlite3Module } from "./api.js";
-import { type Callback, Calls, takeCallback } from "./calls.js";
+import { type Callback, Calls, type Sqlite3Connection, takeCallback } from "./calls.js";
 import { Statement } from "./statement.js";
 
 const MODES = {
@@ -19,13 +19,17 @@ const MODES = {
 };
 const MISSING_EVENTS: readonly unknown[] = ["trace", "profile", "change"];
 
-export function sqlite3Of(program: ProgramSide): Sqlite3Module {
+interface ConnectionSource {
+  connect(pragmas: StreamValues["pragmas"]): Sqlite3Connection;
+}
+
+export function sqlite3Of(source: ConnectionSource): Sqlite3Module {
   const sqlite3: Sqlite3Module = {
     ...Code,
     ...MODES,
     Database: class extends Database {
       constructor(filename: string, ...rest: unknown[]) {
-        super(program, filename, rest);
+        super(source, filename, rest);
       }
     },
     verbose: () => sqlite3,
@@ -38,13 +42,13 @@ class Database extends EventEmitter implements Sqlite3Database {
   readonly filename: string;
   open = false;
 
-  constructor(program: ProgramSide, filename: string, rest: unknown[]) {
+  constructor(source: ConnectionSource, filename: string, rest: unknown[]) {
     super();
     const callback = takeCallback(rest);
     const [mode] = rest;
     const isReadOnly = typeof mode === "number" && (mode & MODES.OPEN_READONLY) !== 0;
     this.filename = filename;
-    this.#calls = new Calls(program.connect({ foreign_keys: 0, ...(isReadOnly && { query_only: 1 }) }));
+    this.#calls = new Calls(source.connect({ foreign_keys: 0, ...(isReadOnly && { query_only: 1 }) }));
     // A test would take the real data for its own, and Sequelize would run all transactions on one connection.
     if (filename === ":memory:" || filename === "")
       this.#calls.refusal = sqliteError(

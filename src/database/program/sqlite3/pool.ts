@@ -19,7 +19,7 @@ export class Pool {
 
   constructor(database: { readonly sqlite3: Sqlite3Module }) {
     if (database?.sqlite3 === undefined)
-      throw new TypeError("the first argument must be the result of openDatabase");
+      throw new TypeError("the first argument must be the result of openDatabase or connectDatabase");
     this.#sqlite3 = database.sqlite3;
   }
 

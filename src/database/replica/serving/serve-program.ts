@@ -121,6 +121,10 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     noteLeaderWork(hasAny) {
       watchdog.hasLeaderWork = hasAny;
     },
+    setAlarm(alarm, isRaised) {
+      if (isRaised) context.raiseAlarm(alarm);
+      else context.alarms.delete(alarm);
+    },
     measure() {
       updates.invalidate();
       const fileBytes = context.hasState ? context.pages.current.size : null;
@@ -143,7 +147,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     releaseAnswer: (id) => services.releaseAnswer(id),
     closeStream: (service, baton) => services.closeStream(service, baton),
     listen: (options) => services.listen(options),
-    openService: (limits, url) => services.openForPort(limits, url),
+    openService: (limits, url, isReadOnly) => services.openForPort(limits, url, isReadOnly),
     closeService: (service) => services.close(service),
     beginExclusive: (needsConnection) => control.withReadings(() => exclusive.begin(needsConnection)),
     endExclusiveRun: (run, hasSucceeded) => control.withReadings(() => exclusive.end(run, hasSucceeded)),

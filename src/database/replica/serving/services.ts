@@ -1,12 +1,13 @@
 // The Hrana services that the program's thread knows by number: its own, those of its ports, and that of exclusive
 // work.
+
 import type { CancelSignal } from "../../../base/cancel.js";
 import {
   type CheckedListenOptions,
   type DatabaseListener,
   MOST_ANSWER_BYTES,
 } from "../../../sql/api/listen-options.js";
-import { listen } from "../../../sql/api/listener.js";
+import { listenFor } from "../../../sql/api/listener.js";
 import { errorIn } from "../../../sql/hrana/responses.js";
 import {
   closedRefusal,
@@ -16,7 +17,9 @@ import {
 } from "../../../sql/hrana/service.js";
 import { type HttpCall, OWN_SERVICE, type SentAnswer } from "../../border/calls.js";
 import { chunksOfPipeline, encodePipeline } from "../../border/sent-pipeline.js";
+import { POLICIES } from "../sessions/origins.js";
 import { MOST_OWN_STREAMS, type Sessions } from "../sessions/sessions.js";
+import { DatabasePortService } from "./port-service.js";
 
 type Service = Pick<HranaService, "answer"> & Partial<Pick<HranaService, "closeStream" | "close">>;
 
@@ -32,7 +35,7 @@ export class Services {
 
   constructor(sessions: Sessions, limits: ServiceLimits = OWN_LIMITS) {
     this.#sessions = sessions;
-    this.#services.set(OWN_SERVICE, new HranaService(sessions.backend("program"), limits));
+    this.#services.set(OWN_SERVICE, new HranaService(sessions.backend(POLICIES.program), limits));
   }
 
   /** Without a service, this only takes a number. */
@@ -42,13 +45,18 @@ export class Services {
     return this.#lastNumber;
   }
 
-  openForPort(limits: ServiceLimits, url: string | undefined): number {
-    return this.add(new HranaService(this.#sessions.backend("relayedPort"), limits, url));
+  openForPort(limits: ServiceLimits, url: string | undefined, isReadOnly: boolean): number {
+    return this.add(new DatabasePortService(this.#sessions, { isReadOnly, isRelayed: true }, limits, url));
   }
 
   async listen(options: CheckedListenOptions): Promise<{ service: number; url: string }> {
     const { replica } = this.#sessions.context;
-    const listener = await listen(this.#sessions.backend("port"), options);
+    const listener = await listenFor(
+      (isReadOnly) =>
+        new DatabasePortService(this.#sessions, { isReadOnly, isRelayed: false }, options, options.url),
+      this.#sessions.context,
+      options,
+    );
     const service = this.add();
     this.#listeners.set(service, listener);
     if (!replica.isOpen || replica.isClosing) await this.close(service);
@@ -58,7 +66,7 @@ export class Services {
   async answer(id: number, call: HttpCall, gone: CancelSignal): Promise<SentAnswer> {
     const { method, path, attempt } = call;
     const service = this.#services.get(call.service);
-    const backend = attempt && this.#sessions.backend("program", attempt);
+    const backend = attempt && this.#sessions.backend(POLICIES.program, attempt);
     const { status, body, large, pipeline } = await (service?.answer(
       method,
       path,

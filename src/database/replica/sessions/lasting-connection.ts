@@ -40,16 +40,18 @@ export class LastingConnection {
    * These are the open transaction's savepoints, outermost first, with null for its BEGIN. Outside a transaction, the
    * list has no meaning.
    */
-  #levels: (string | null)[] = [];
+  levels: (string | null)[] = [];
   /**
    * The connection has given up a transaction, so the next control statement succeeds if it is a ROLLBACK. After a
    * failed COMMIT, TypeORM sends one, and Knex does not.
    */
-  #expectsRollback = false;
+  expectsRollback = false;
   /** It is true while a statement runs, unless that controls a transaction or a savepoint. */
   #isInterruptible = false;
   /** How long a transaction may be silent before a write gives way to a read. */
   #patienceMs: number;
+  #isClientGone = false;
+  maxAnswerBytes = MOST_ANSWER_BYTES;
 
   constructor(context: Context, session: Session) {
     this.#context = context;
@@ -110,6 +112,12 @@ export class LastingConnection {
     return NO_RESULT;
   }
 
+  /** Unlike an interrupt, this also fails all later statements. */
+  abandon(): void {
+    this.#isClientGone = true;
+    this.session.abandon();
+  }
+
   interrupt(): void {
     if (this.#isInterruptible) this.session.abandon();
   }
@@ -120,9 +128,9 @@ export class LastingConnection {
     this.#isInterruptible = !isControl(kind);
     const outcomes = isControl(kind)
       ? [await this.#control(queries[0]!, kind)]
-      : await session.runSome(queries, MOST_ANSWER_BYTES);
+      : await session.runSome(queries, this.maxAnswerBytes);
     this.#isInterruptible = false;
-    session.isAbandoned = false;
+    session.isAbandoned = this.#isClientGone;
     // No pool would replace this connection, so it goes on once its client knows.
     if (outcomes.at(-1) instanceof TemporaryObjectsLost) session.forgetTemporaryObjects();
     return outcomes;
@@ -132,25 +140,25 @@ export class LastingConnection {
     const { session } = this;
     const name = savepointIn(query.sql).toLowerCase();
     if (session.isAutocommit) return this.#controlOutside(query, kind, name);
-    const level = this.#levels.lastIndexOf(name);
+    const level = this.levels.lastIndexOf(name);
     const outcome = await this.#run(query);
     if (kind === "commit" || kind === "rollback" || (kind === "release" && level === 0)) {
       if (outcome instanceof SqlError) await this.#giveUp();
       return kind === "rollback" ? NO_RESULT : outcome;
     }
     if (outcome instanceof SqlError && !session.hasFailedTransaction) return outcome;
-    if (kind === "savepoint") this.#levels.push(name);
-    else if (kind === "rollbackTo" && level >= 0) this.#levels.length = level + 1;
-    else if (kind === "release" && level >= 0) this.#levels.length = level;
+    if (kind === "savepoint") this.levels.push(name);
+    else if (kind === "rollbackTo" && level >= 0) this.levels.length = level + 1;
+    else if (kind === "release" && level >= 0) this.levels.length = level;
     else return outcome;
     return NO_RESULT;
   }
 
   async #controlOutside(query: Query, kind: StatementKind, name: string): Promise<Outcome> {
-    const isExpected = kind === "rollback" && this.#expectsRollback;
-    this.#expectsRollback = false;
+    const isExpected = kind === "rollback" && this.expectsRollback;
+    this.expectsRollback = false;
     if (isExpected) return NO_RESULT;
-    this.#levels = [kind === "savepoint" ? name : null];
+    this.levels = [kind === "savepoint" ? name : null];
     const outcome = await this.#run(query);
     const isDeferred = kind === "savepoint" || isDeferredBegin(query.sql);
     if (!(outcome instanceof SqlError && isDeferred)) return outcome;
@@ -167,6 +175,6 @@ export class LastingConnection {
     // Unlike closing its connection, this keeps the temporary tables.
     if (!this.session.isAutocommit) await this.#run(plainQuery("ROLLBACK"));
     this.session.endTransaction(null);
-    this.#expectsRollback = true;
+    this.expectsRollback = true;
   }
 }

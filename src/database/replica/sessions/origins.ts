@@ -20,6 +20,8 @@ export interface OriginPolicy {
   readonly confirmsEachResult: boolean;
   /** Its statements come through the program's thread, so no synchronous write may wait for it (Y2). */
   readonly needsProgram: boolean;
+  /** It never gets a turn, so the engine has only a snapshot for it, to which nothing can be written. */
+  readonly isReadOnly: boolean;
   /** See `table-rebuild.ts`. */
   readonly watchesRebuilds: boolean;
   /** What its client should do after the loss of temporary tables. */
@@ -36,16 +38,13 @@ const PROGRAM: OriginPolicy = {
   defersBegin: false,
   confirmsEachResult: false,
   needsProgram: true,
+  isReadOnly: false,
   watchesRebuilds: false,
   adviceAfterLoss: "open a new one",
 };
 
 export const POLICIES = {
   program: PROGRAM,
-  /** A stream of a listener. */
-  port: { ...PROGRAM, label: "port", unlimited: "never", mayReadRecent: false, needsProgram: false },
-  /** A stream of a listener whose sockets are in the program's thread. */
-  relayedPort: { ...PROGRAM, label: "port", unlimited: "never", mayReadRecent: false },
   /** The one connection of exclusive work. */
   migrator: {
     ...PROGRAM,
@@ -67,4 +66,24 @@ export const POLICIES = {
   },
 } satisfies Record<string, OriginPolicy>;
 
-export type Origin = keyof typeof POLICIES;
+/** The clients of one token on a port. */
+export interface PortClients {
+  readonly isReadOnly: boolean;
+  /** The port's sockets are in the program's thread. */
+  readonly isRelayed: boolean;
+}
+
+/** That of a stream or of a lasting connection, if it comes through a port. */
+export function portPolicy(
+  like: "program" | "lasting",
+  { isReadOnly, isRelayed }: PortClients,
+): OriginPolicy {
+  return {
+    ...POLICIES[like],
+    label: "port",
+    unlimited: "never",
+    mayReadRecent: false,
+    needsProgram: isRelayed,
+    isReadOnly,
+  };
+}

@@ -29,7 +29,7 @@ import { killedByOperator } from "../../tasks/signals.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
 import type { Context } from "./context.js";
 import type { Killable } from "./open-work.js";
-import { type Origin, type OriginPolicy, POLICIES } from "./origins.js";
+import type { OriginPolicy } from "./origins.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
 import { type MemoryWait, readAnywhere, readOn } from "./reading.js";
 import { REBUILD_PAUSE_MS, TableRebuild } from "./table-rebuild.js";
@@ -67,7 +67,7 @@ export class Session implements Killable {
   readonly #policy: OriginPolicy;
   readonly #stream: number;
   /** Only a lasting connection watches for rebuilds of tables. */
-  readonly #rebuild: TableRebuild | null;
+  readonly rebuild: TableRebuild | null;
   /**
    * It is null in autocommit mode, except while a task runs in a turn of its own. A transaction that is lost behind the
    * client's back stays here as `failed` until the client ends it.
@@ -106,12 +106,12 @@ export class Session implements Killable {
   /** The program's thread has tried the present call, which is a single read. */
   quickAttempt: QuickAttempt | undefined;
 
-  constructor(context: Context, writers: Writers, origin: Origin, values: StreamValues) {
+  constructor(context: Context, writers: Writers, policy: OriginPolicy, values: StreamValues) {
     this.#context = context;
     this.#writers = writers;
-    this.#policy = POLICIES[origin];
+    this.#policy = policy;
     this.#stream = context.newStream();
-    this.#rebuild = this.#policy.watchesRebuilds ? new TableRebuild() : null;
+    this.rebuild = this.#policy.watchesRebuilds ? new TableRebuild() : null;
     this.values = values;
   }
 
@@ -156,10 +156,14 @@ export class Session implements Killable {
     return this.#home !== null;
   }
 
+  /** It has no transaction, no worker and no turn. */
+  get isUnbound(): boolean {
+    return this.isAutocommit && this.#home === null && this.#endTurn === null;
+  }
+
   /** Whether a read needs nothing of this session but its values, and would change nothing in it. */
   get canReadElsewhere(): boolean {
-    const isUnbound = this.isAutocommit && this.#home === null && this.#endTurn === null;
-    return isUnbound && !("defer_foreign_keys" in this.values.pragmas);
+    return this.isUnbound && !("defer_foreign_keys" in this.values.pragmas);
   }
 
   beginPipeline(): void {
@@ -168,10 +172,10 @@ export class Session implements Killable {
 
   /** Runs the first statement, and as many of the next as can travel with it. Only the last outcome can be an error. */
   async runSome(queries: readonly Query[], mostBytes: number): Promise<Outcome[]> {
-    if (this.#rebuild !== null) {
+    if (this.rebuild !== null) {
       // The statements of a script travel together.
-      this.#rebuild.see(queries[0]!.sql, this.isAutocommit && queries.length === 1);
-      if (this.isAutocommit && !this.#rebuild.isWatched) this.#leaveTurn();
+      this.rebuild.see(queries[0]!.sql, this.isAutocommit && queries.length === 1);
+      if (this.isAutocommit && !this.rebuild.isWatched) this.#leaveTurn();
     }
     const result = await this.#step(queries, () => this.#dispatch(queries, mostBytes));
     return result instanceof SqlError
@@ -319,7 +323,7 @@ export class Session implements Killable {
     if (this.#transaction?.kind === "writing") this.#watchIdleness();
     else {
       futureTenants.delete(this.#stream);
-      if (this.#rebuild?.isStep)
+      if (this.rebuild?.isStep)
         this.#idleTimer = replica.clock.at(replica.clock.now() + REBUILD_PAUSE_MS, () => this.#leaveTurn());
       else if (!this.#keepsTurn(this.values)) this.#leaveTurn();
     }
@@ -353,15 +357,15 @@ export class Session implements Killable {
     if (kind === "begin" || kind === "beginReadOnly") {
       if (transaction !== null)
         throw new SqlError("SQLITE_ERROR", "cannot start a transaction within a transaction");
-      if (this.#policy.defersBegin && isDeferredBegin(first.sql)) this.#transaction = { kind: "deferred" };
-      else if (kind === "begin") await this.#beginWriting(true);
-      else this.#transaction = new ReadOnlyTransaction(await this.#pin(true));
+      if (kind === "beginReadOnly" || this.#policy.isReadOnly) await this.#beginReading(kind, first.sql);
+      else if (this.#policy.defersBegin && isDeferredBegin(first.sql))
+        this.#transaction = { kind: "deferred" };
+      else await this.#beginWriting(true);
       return null;
     }
     if (transaction?.kind === "readOnly") {
       if (!isControl(kind)) return this.#read(this.#taskOf([first], "whole", mostBytes, "readOnly"));
-      if (endsTransaction(kind)) this.#abort(null);
-      else transaction.useSavepoint(kind, first.sql);
+      if (!transaction.isOpenAfter(kind, first.sql)) this.#abort(null);
       return null;
     }
     if (transaction?.kind === "deferred" && endsTransaction(kind)) {
@@ -374,6 +378,7 @@ export class Session implements Killable {
         leading(queries, (next) => !isControl(next)),
         mostBytes,
       );
+    if (kind === "savepoint" && this.#policy.isReadOnly) return this.#beginReading(kind, first.sql);
     if (kind === "savepoint")
       return this.#runInTurn(await this.#beginWriting(false), this.#taskOf([first], "plain", mostBytes));
     const hasForeignKeys = kind === "pragma" ? foreignKeysSetBy(first.sql) : null;
@@ -400,7 +405,7 @@ export class Session implements Killable {
       values: this.values,
       queries,
       form,
-      mode,
+      mode: this.#policy.isReadOnly ? "readOnly" : mode,
       doubleQuotedText,
       mostBytes,
       timeoutMs,
@@ -417,7 +422,7 @@ export class Session implements Killable {
       const result = await this.#read(task, createsTemporary);
       if (!result.needsLock) return result;
     }
-    if (this.#home !== null || this.#policy.writesAlone || this.#rebuild?.isWatched)
+    if (this.#home !== null || this.#policy.writesAlone || this.rebuild?.isWatched)
       return this.#runInTurn(await this.#beginWriting(false), task);
     assert(this.#endTurn === null, "a session does not queue behind its own turn");
     this.#writers.checkRoom();
@@ -475,6 +480,7 @@ export class Session implements Killable {
 
   /** Afterwards this replica has all that was committed before the call. */
   async #takeTurn(): Promise<void> {
+    assert(!this.#policy.isReadOnly, "read-only access takes no lock");
     if (this.#endTurn !== null) return this.#context.catchUp();
     this.#writers.checkRoom();
     const { replica, observations } = this.#context;
@@ -494,6 +500,11 @@ export class Session implements Killable {
     if (this.#endTurn !== null) this.#context.turnHolder = null;
     this.#endTurn?.();
     this.#endTurn = null;
+  }
+
+  async #beginReading(kind: StatementKind, sql: string): Promise<null> {
+    this.#transaction = new ReadOnlyTransaction(await this.#pin(true), kind === "savepoint" ? sql : null);
+    return null;
   }
 
   async #beginWriting(owesBegin: boolean): Promise<Writing> {
@@ -537,7 +548,7 @@ export class Session implements Killable {
     mustStayOpen = task.form === "describe",
   ): Promise<TaskResult> {
     assert(this.#endTurn !== null, "a writing transaction holds the turn");
-    const rebuild = this.#rebuild?.isWatched ? this.#rebuild : null;
+    const rebuild = this.rebuild?.isWatched ? this.rebuild : null;
     let isCommitting = false;
     try {
       rebuild?.beforeStep(attempt.base.id);

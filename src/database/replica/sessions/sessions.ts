@@ -13,7 +13,7 @@ import type { ThreadPlatform } from "../workers/port.js";
 import { Context, type SessionTimeouts } from "./context.js";
 import { startIntegrityChecks } from "./integrity-checks.js";
 import { LastingConnection } from "./lasting-connection.js";
-import type { Origin } from "./origins.js";
+import { type OriginPolicy, POLICIES } from "./origins.js";
 import { OwnStream } from "./own-stream.js";
 import { Session } from "./session.js";
 import { SharedConnection } from "./shared-connection.js";
@@ -40,7 +40,7 @@ export class Sessions {
     });
   }
 
-  backend(origin: Origin, quickAttempt?: QuickAttempt): Backend {
+  backend(policy: OriginPolicy, quickAttempt?: QuickAttempt): Backend {
     const { context, writers } = this;
     return {
       replica: context.replica,
@@ -49,20 +49,20 @@ export class Sessions {
       open(state) {
         const values = state === undefined ? NEW_STREAM : decodeValues(state);
         if (values === null) return undefined;
-        const session = new Session(context, writers, origin, values);
+        const session = new Session(context, writers, policy, values);
         session.quickAttempt = quickAttempt;
         return new OwnStream(session);
       },
     };
   }
 
-  connect(values: StreamValues): LastingConnection {
-    return new LastingConnection(this.context, new Session(this.context, this.writers, "lasting", values));
+  connect(values: StreamValues, policy: OriginPolicy = POLICIES.lasting): LastingConnection {
+    return new LastingConnection(this.context, new Session(this.context, this.writers, policy, values));
   }
 
   /** Close it afterwards. */
   migratorSession(): Session {
-    return new Session(this.context, this.writers, "migrator", NEW_CONNECTION);
+    return new Session(this.context, this.writers, POLICIES.migrator, NEW_CONNECTION);
   }
 
   exclusively<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
@@ -71,7 +71,7 @@ export class Sessions {
 
   async #withConnection<T>(work: (connection: SharedConnection) => T | PromiseLike<T>): Promise<T> {
     const limits = { maxAnswerBytes: MOST_ANSWER_BYTES, maxStreams: MOST_OWN_STREAMS };
-    const shared = new SharedConnection(this.migratorSession(), this.backend("migrator"), limits);
+    const shared = new SharedConnection(this.migratorSession(), this.backend(POLICIES.migrator), limits);
     this.context.exclusiveWork = Symbol();
     let result: T;
     let wasOpen: boolean;

@@ -1,8 +1,10 @@
 // Sequelize changes a column without a transaction: it creates a table, copies all rows, and drops the original. What
 // others write in between would be lost. So the connection keeps its turn from the copy on, while such steps follow.
 // Rule: if the original may have changed all the same, it is not dropped.
+
 import { SqlError } from "../../../sql/queries/sql-error.js";
 import type { StateId } from "../../blocks/blocks.js";
+import type { RebuildState } from "../../border/port-connection.js";
 import { firstTokens, headOf, unquoted } from "../../engine/sql-text.js";
 import { isControl, kindOf } from "../../engine/statement-kind.js";
 
@@ -44,6 +46,21 @@ export class TableRebuild {
    * Sequelize sends other requests' writes on the same connection.
    */
   isWatched = false;
+
+  /** For a connection that may go on at another replica. It is null if nothing is watched. */
+  save(): RebuildState | null {
+    if (this.#created.length + this.#originals.size + this.#spares.size === 0) return null;
+    const originals = Array.from(this.#originals, ([name, original]) => ({ name, ...original }));
+    return { created: this.#created, originals, spares: [...this.#spares], state: this.#state };
+  }
+
+  /** Only before the first statement. */
+  restore({ created, originals, spares, state }: RebuildState): void {
+    this.#created = [...created];
+    for (const { name, ...original } of originals) this.#originals.set(name, original);
+    for (const spare of spares) this.#spares.add(spare);
+    this.#state = state;
+  }
 
   /** Call this before each statement. */
   see(sql: string, isAutocommit: boolean): void {

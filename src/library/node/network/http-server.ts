@@ -10,6 +10,13 @@ const CLOSE_MS = 1000;
 
 type Pem = string | Uint8Array;
 
+/** A text without PEM's marker is the path of a file. */
+export function pemOf(source: Pem): Buffer {
+  return typeof source !== "string" || source.includes("-----BEGIN")
+    ? Buffer.from(source)
+    : readFileSync(source);
+}
+
 /** `who` is the function or the option that was given `tls`, for the `TypeError`. */
 export function httpServerOf(
   who: string,
@@ -17,8 +24,6 @@ export function httpServerOf(
   onRequest: RequestListener,
 ): Server {
   if (tls === undefined) return createServer(onRequest);
-  const pemOf = (source: Pem): Buffer =>
-    typeof source !== "string" || source.includes("-----BEGIN") ? Buffer.from(source) : readFileSync(source);
   try {
     return createSecureServer({ cert: pemOf(tls.cert), key: pemOf(tls.key) }, onRequest);
   } catch (cause) {

@@ -8,10 +8,14 @@ export function isToken(text: string): boolean {
 }
 
 /** `who` is the function or the option that was given the token. */
-export function checkToken(who: string, authToken: unknown): asserts authToken is string {
+export function checkToken(
+  who: string,
+  authToken: unknown,
+  option = "authToken",
+): asserts authToken is string {
   if (typeof authToken === "string" && isToken(authToken)) return;
   throw new TypeError(
-    `${who} needs authToken, random text of at least ${LEAST_TOKEN_LENGTH} ASCII characters without spaces: make one with "openssl rand -hex 16"`,
+    `${who} needs ${option}, random text of at least ${LEAST_TOKEN_LENGTH} ASCII characters without spaces: make one with "openssl rand -hex 16"`,
   );
 }
 

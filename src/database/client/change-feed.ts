@@ -1,0 +1,94 @@
+// Follows the server-sent events for some tables, from whichever replica works. Each new subscription begins with an
+// event, so no commit is missed between two of them.
+import { messageOf } from "../../base/thrown.js";
+import { sleep } from "../../base/wait.js";
+import { Waiters } from "../../library/for-products/threads.js";
+import { CHANGE_LINE, HEARTBEAT_MS, WATCH_PATH } from "../../sql/hrana/extensions.js";
+import { busy, type SqlError } from "../../sql/queries/sql-error.js";
+import { readAnswer, tooOld } from "./answers.js";
+import { afterAwake, type Endpoint } from "./endpoint.js";
+import type { Endpoints } from "./endpoints.js";
+import { bodyOf } from "./transport.js";
+
+const MAX_SILENCE_MS = 3 * HEARTBEAT_MS;
+const RETRY_MS = 100;
+
+export class ChangeFeed {
+  readonly #endpoints: Endpoints;
+  readonly #stopping = new AbortController();
+  #tables: readonly string[];
+  readonly waiters: Waiters;
+  events = 0;
+  /** Why it has ended by itself. */
+  failure: unknown = null;
+  readonly users = new Set<object>();
+
+  /** Without `tables`, every commit counts. It runs until `stop`. */
+  constructor(endpoints: Endpoints, tables: readonly string[]) {
+    this.#endpoints = endpoints;
+    this.#tables = tables;
+    this.waiters = new Waiters(endpoints.transport.clock);
+    this.#follow().catch((error: unknown) => {
+      this.failure = error;
+      this.waiters.wake();
+    });
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.waiters.wake();
+  }
+
+  async #follow(): Promise<void> {
+    const endpoints = this.#endpoints;
+    const { signal } = this.#stopping;
+    for (; !signal.aborted; await sleep(endpoints.transport.clock, RETRY_MS, signal)) {
+      const token = endpoints.options.token();
+      const endpoint = await endpoints.choose(token, Number.POSITIVE_INFINITY, signal);
+      if (signal.aborted) return;
+      const { error, isOfReplica } = await this.#subscribe(endpoint, token);
+      if (signal.aborted) return;
+      if (isOfReplica) endpoint.problem = error;
+      else if (error.code !== "NO_SUCH_TABLE") throw error.code === "NOT_FOUND" ? tooOld("watch") : error;
+      else if (this.events === 0) throw new TypeError(error.message);
+      // A name that was known at the start is no mistake: a migration may be rebuilding its table.
+      else this.#tables = [];
+    }
+  }
+
+  /** Resolves with why the events have ended. */
+  async #subscribe({ url }: Endpoint, token: string): Promise<{ error: SqlError; isOfReplica: boolean }> {
+    const { transport } = this.#endpoints;
+    const controller = new AbortController();
+    const abort = (): void => controller.abort();
+    this.#stopping.signal.addEventListener("abort", abort);
+    let stopTimer = afterAwake(transport.clock, MAX_SILENCE_MS, abort);
+    let cause = "it has ended a watch";
+    try {
+      const query = new URLSearchParams(this.#tables.map((table): [string, string] => ["table", table]));
+      const reply = await transport.send({
+        url,
+        path: `${WATCH_PATH}?${query}`,
+        token,
+        signal: controller.signal,
+      });
+      const refusal = reply.status === 200 ? null : readAnswer(url, reply.status, await bodyOf(reply));
+      if (refusal !== null && "error" in refusal) return refusal;
+      let unfinished = "";
+      for await (const piece of reply.pieces) {
+        stopTimer();
+        stopTimer = afterAwake(transport.clock, MAX_SILENCE_MS, abort);
+        const events = (unfinished + piece).split("\n\n");
+        unfinished = events.pop()!;
+        this.events += events.filter((event) => event.startsWith(CHANGE_LINE)).length;
+        this.waiters.wake();
+      }
+    } catch (error) {
+      cause = messageOf(error);
+    } finally {
+      stopTimer();
+      this.#stopping.signal.removeEventListener("abort", abort);
+    }
+    return { error: busy(`${url}: ${cause}`), isOfReplica: true };
+  }
+}

@@ -1,0 +1,89 @@
+// Finds the statements of a pipeline that may commit something. Rule: whatever is not known to be harmless may.
+import type { Condition, SqlSource, StreamRequest } from "../../sql/hrana/requests.js";
+import { firstTokens, headOf, statementsOf } from "../engine/sql-text.js";
+import { kindOf } from "../engine/statement-kind.js";
+import { STREAM_PRAGMAS } from "../engine/stream-values.js";
+import type { Answer } from "./answers.js";
+
+/** A request of a pipeline, or one step of a batch. */
+export interface Place {
+  readonly request: number;
+  readonly step?: number;
+}
+
+const WRITING = ["INSERT", "UPDATE", "DELETE", "REPLACE"];
+const READING_PRAGMA = /^(?:table|index|foreign_key)_(?:x?info|list|check)$/;
+
+/** `stored` has the stream's SQL texts, and gets those of this pipeline. */
+export function possibleCommits(
+  requests: readonly StreamRequest[],
+  wasInTransaction: boolean,
+  stored: Map<number, string>,
+): Place[] {
+  const places: Place[] = [];
+  const textOf = (source: SqlSource): string | undefined =>
+    typeof source === "string" ? source : stored.get(source);
+  // A statement that fails may end the transaction, and the next request runs all the same.
+  let isInTransaction = wasInTransaction;
+  for (const [request, each] of requests.entries()) {
+    if (each.type === "store_sql" && !stored.has(each.id)) stored.set(each.id, each.sql);
+    if (each.type === "close_sql") stored.delete(each.id);
+    if (each.type === "execute") {
+      if (mayCommit(textOf(each.stmt.sql), isInTransaction)) places.push({ request });
+    } else if (each.type === "sequence") {
+      if (scriptMayCommit(textOf(each.sql), isInTransaction)) places.push({ request });
+    } else if (each.type === "batch") {
+      for (const [step, { condition, stmt }] of each.steps.entries()) {
+        isInTransaction &&= step === 0 || needsSuccessOf(condition, step - 1);
+        if (mayCommit(textOf(stmt.sql), isInTransaction)) places.push({ request, step });
+        isInTransaction = isOpenAfter(textOf(stmt.sql), isInTransaction);
+      }
+    } else if (each.type !== "describe") continue;
+    isInTransaction = false;
+  }
+  return places;
+}
+
+/** Whether the answer proves that none of these has committed: each was skipped, or has failed with `SQLITE_BUSY`. */
+export function noneHasCommitted(places: readonly Place[], { results }: Answer): boolean {
+  return places.every(({ request, step }) => {
+    const { error, response } = results[request] ?? {};
+    if (step === undefined) return error?.code === "SQLITE_BUSY";
+    const { step_results, step_errors } = response?.result ?? {};
+    return step_results?.[step] === null && (step_errors?.[step]?.code ?? "SQLITE_BUSY") === "SQLITE_BUSY";
+  });
+}
+
+/** A script stops at its first error. */
+function scriptMayCommit(script: string | undefined, wasInTransaction: boolean): boolean {
+  if (script === undefined) return true;
+  let isInTransaction = wasInTransaction;
+  for (const sql of statementsOf(script)) {
+    if (mayCommit(sql, isInTransaction)) return true;
+    isInTransaction = isOpenAfter(sql, isInTransaction);
+  }
+  return false;
+}
+
+function mayCommit(sql: string | undefined, isInTransaction: boolean): boolean {
+  if (sql === undefined) return true;
+  const verb = headOf(sql, 1);
+  if (["COMMIT", "END", "RELEASE"].includes(verb)) return true;
+  if (isInTransaction || ["SELECT", "VALUES", "BEGIN", "SAVEPOINT", "ROLLBACK"].includes(verb)) return false;
+  if (verb === "WITH")
+    return firstTokens(sql, Number.POSITIVE_INFINITY).some((word) => WRITING.includes(word.toUpperCase()));
+  const pragma = verb === "PRAGMA" ? (firstTokens(sql, 2)[1] ?? "").toLowerCase() : "";
+  return !STREAM_PRAGMAS.has(pragma) && !READING_PRAGMA.test(pragma);
+}
+
+/** Whether a transaction is certain to be open once the statement has succeeded. */
+function isOpenAfter(sql: string | undefined, isInTransaction: boolean): boolean {
+  if (sql === undefined) return false;
+  if (["begin", "beginReadOnly", "savepoint", "rollbackTo"].includes(kindOf(sql))) return true;
+  return isInTransaction && !["COMMIT", "END", "RELEASE", "ROLLBACK"].includes(headOf(sql, 1));
+}
+
+function needsSuccessOf(condition: Condition | null, step: number): boolean {
+  if (condition?.type === "and") return condition.conditions.some((each) => needsSuccessOf(each, step));
+  return condition?.type === "ok" && condition.step === step;
+}

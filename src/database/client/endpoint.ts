@@ -1,0 +1,126 @@
+// One replica, as its client sees it. A statement may take minutes, so no request has a timeout. Instead, the replica
+// is probed while requests are slow, and they are given up only if it answers nothing at all.
+import type { CancelSignal } from "../../base/cancel.js";
+import type { Timers } from "../../base/clock.js";
+import { messageOf } from "../../base/thrown.js";
+import { every } from "../../base/wait.js";
+import { NotSent } from "../../library/for-products/http.js";
+import { busy, type SqlError } from "../../sql/queries/sql-error.js";
+import { type Answer, firstErrorIn, type Miss, readAnswer } from "./answers.js";
+import { bodyOf, type Exchange, type Transport } from "./transport.js";
+
+const TICK_MS = 500;
+export const PROBE_TIMEOUT_MS = 4000;
+/** Reads are linearizable, so this succeeds only on a replica that has its state and a majority. */
+const PROBE = {
+  path: "/v2/pipeline",
+  body: JSON.stringify({ requests: [{ type: "execute", stmt: { sql: "SELECT 1" } }, { type: "close" }] }),
+};
+
+export type Request = Pick<Exchange, "path" | "token" | "body">;
+
+/** Like a timer, but it counts ticks, so the time for which the program blocks its own event loop does not count. */
+export function afterAwake(clock: Timers, ms: number, task: () => void): () => void {
+  let leftMs = ms;
+  const stop = every(clock, TICK_MS, () => {
+    leftMs -= TICK_MS;
+    if (leftMs > 0) return;
+    stop();
+    task();
+  });
+  return stop;
+}
+
+export class Endpoint {
+  readonly url: string;
+  readonly #transport: Transport;
+  readonly #running = new Set<AbortController>();
+  #probing: Promise<void> | null = null;
+  #probedAt = Number.NEGATIVE_INFINITY;
+  /** This counts its replies of any kind. */
+  #replies = 0;
+  /** When the latest request was sent that it has answered with results. */
+  confirmedAt = Number.NEGATIVE_INFINITY;
+  /** Why it gets no new streams. Only a probe clears this. */
+  problem: SqlError | null;
+
+  constructor(url: string, transport: Transport) {
+    this.url = url;
+    this.#transport = transport;
+    this.problem = busy(`${url} has not answered yet`);
+  }
+
+  async post(request: Request, gone?: CancelSignal): Promise<Answer | Miss> {
+    const { clock } = this.#transport;
+    const controller = new AbortController();
+    const abort = (): void => controller.abort(gone?.reason);
+    gone?.addEventListener("abort", abort);
+    this.#running.add(controller);
+    const stopProbes = every(clock, TICK_MS, () => {
+      if (clock.now() >= this.#probedAt + TICK_MS) void this.probe(request.token);
+    });
+    const outcome = await this.#exchange(request, controller.signal);
+    stopProbes();
+    this.#running.delete(controller);
+    gone?.removeEventListener("abort", abort);
+    if ("error" in outcome && outcome.isOfReplica && !gone?.aborted) this.problem = outcome.error;
+    return outcome;
+  }
+
+  /** For a request that is answered at once. */
+  async tell(request: Request): Promise<Answer | Miss> {
+    const controller = new AbortController();
+    const stop = afterAwake(this.#transport.clock, PROBE_TIMEOUT_MS, () => controller.abort(silence()));
+    return this.#exchange(request, controller.signal).finally(stop);
+  }
+
+  /** Brings `problem` up to date. */
+  probe(token: string): Promise<void> {
+    this.#probing ??= this.#probe(token).finally(() => {
+      this.#probing = null;
+    });
+    return this.#probing;
+  }
+
+  async #probe(token: string): Promise<void> {
+    const { clock } = this.#transport;
+    const replies = this.#replies;
+    const startedAt = clock.now();
+    this.#probedAt = startedAt;
+    // During an election the probe waits too, but this route needs no majority.
+    const stopAsking = afterAwake(clock, TICK_MS, () => void this.tell({ path: "/health", token }));
+    const outcome = await this.tell({ ...PROBE, token }).finally(stopAsking);
+    const failure = "error" in outcome ? outcome.error : firstErrorIn(outcome);
+    if (failure !== undefined || this.confirmedAt >= startedAt) this.problem = failure ?? null;
+    // A port that refuses connections may still answer the requests that it has.
+    if (this.#replies === replies && clock.now() >= startedAt + PROBE_TIMEOUT_MS - TICK_MS)
+      for (const controller of this.#running) controller.abort(silence());
+  }
+
+  async #exchange(request: Request, signal: AbortSignal): Promise<Answer | Miss> {
+    const { url } = this;
+    const sentAt = this.#transport.clock.now();
+    try {
+      const reply = await this.#transport.send({ ...request, url, signal });
+      this.#replies += 1;
+      const outcome = readAnswer(url, reply.status, await bodyOf(reply));
+      if (reply.isDraining) {
+        this.problem = busy(`${url} is shutting down`);
+        this.confirmedAt = Number.NEGATIVE_INFINITY;
+      } else if ("body" in outcome) this.confirmedAt = Math.max(this.confirmedAt, sentAt);
+      return outcome;
+    } catch (thrown) {
+      const mayHaveRun = !(thrown instanceof NotSent);
+      const cause = messageOf(signal.aborted ? signal.reason : thrown);
+      return {
+        error: busy(mayHaveRun || signal.aborted ? `${url}: ${cause}` : cause),
+        mayHaveRun,
+        isOfReplica: true,
+      };
+    }
+  }
+}
+
+function silence(): Error {
+  return new Error(`no answer within ${PROBE_TIMEOUT_MS / 1000} s`);
+}

@@ -1,0 +1,167 @@
+// Takes each pipeline to a replica. Rules: a pipeline is sent again only if it is certain to have committed nothing, and
+// otherwise fails with `OUTCOME_UNKNOWN`; and a stream that one replica keeps is over after its first miss.
+import type { CancelSignal } from "../../base/cancel.js";
+import { inTime, sleep } from "../../base/wait.js";
+import { OutcomeUnknown } from "../../library/for-products/errors.js";
+import { isOfTransaction, stateIn } from "../../sql/hrana/baton.js";
+import type { Pipeline } from "../../sql/hrana/requests.js";
+import { sqlErrorOf } from "../../sql/queries/replica-errors.js";
+import { busy, clientHasGone, SqlError } from "../../sql/queries/sql-error.js";
+import { type Answer, firstErrorIn, type Miss } from "./answers.js";
+import { noneHasCommitted, possibleCommits } from "./effects.js";
+import type { Endpoint } from "./endpoint.js";
+import { clientClosed, type Endpoints } from "./endpoints.js";
+
+/**
+ * A write goes only to a replica that has answered this recently. One that stops in order says so in its answers for
+ * longer than that, so no write meets the closing of its port.
+ */
+export const CONFIRMED_FOR_MS = 1000;
+const RETRY_MS = 50;
+const CLOSE_MS = 1000;
+/** Programs forget streams, which their replicas have long closed by the time that there are so many. */
+const MAX_KEPT_STREAMS = 65_536;
+/** A replica that is cut off, fenced or stopping fails statements with these. */
+const OF_SICK_REPLICA = ["SQLITE_BUSY", "CLOSED"];
+
+export interface Call {
+  readonly path: string;
+  readonly body: string;
+  /** What `body` says. */
+  readonly pipeline: Pipeline;
+  readonly gone?: CancelSignal | undefined;
+  onSending?(route: Route): void;
+}
+
+export interface Route {
+  readonly endpoint: Endpoint;
+  readonly token: string;
+}
+
+interface KeptStream extends Route {
+  readonly storedSql: Map<number, string>;
+}
+
+export function streamLost(cause: string): SqlError {
+  return busy(
+    `the transaction or the temporary tables were lost, and nothing of them was committed: run it again (${cause})`,
+  );
+}
+
+export class Router {
+  readonly #endpoints: Endpoints;
+  /** The streams that only one replica can continue, by their batons, oldest first. */
+  readonly #kept = new Map<string, KeptStream>();
+  readonly #running = new Set<Promise<unknown>>();
+  /** This counts the calls that have failed for lack of a replica or a majority. A live query then tries again. */
+  busyCalls = 0;
+
+  constructor(endpoints: Endpoints) {
+    this.#endpoints = endpoints;
+  }
+
+  /** After any error but `OUTCOME_UNKNOWN`, the pipeline has committed nothing. */
+  async send(call: Call): Promise<Answer | SqlError> {
+    if (this.#endpoints.isClosed) return clientClosed();
+    const { baton } = call.pipeline;
+    const sending =
+      baton === null || stateIn(baton) !== null ? this.#sendAnywhere(call) : this.#continue(baton, call);
+    const outcome = await this.#track(sending).catch(sqlErrorOf);
+    const error = outcome instanceof SqlError ? outcome : firstErrorIn(outcome);
+    if (error !== undefined && OF_SICK_REPLICA.includes(error.code)) this.busyCalls += 1;
+    return outcome;
+  }
+
+  /** Rolls back its transaction. If the replica does not hear of that, the transaction expires. */
+  closeStream(baton: string | null): void {
+    const stream = baton === null ? undefined : this.#take(baton);
+    if (stream !== undefined) this.#tellClosed(baton, stream);
+  }
+
+  async close(): Promise<void> {
+    const { transport } = this.#endpoints;
+    this.#endpoints.close();
+    for (const baton of this.#kept.keys()) this.closeStream(baton);
+    const untilIdle = async (): Promise<void> => {
+      while (this.#running.size > 0) await Promise.allSettled(this.#running);
+    };
+    await inTime(transport.clock, CLOSE_MS, untilIdle());
+    transport.close();
+  }
+
+  async #sendAnywhere(call: Call): Promise<Answer> {
+    const endpoints = this.#endpoints;
+    const { clock } = endpoints.transport;
+    const { path, body, pipeline, gone } = call;
+    const storedSql = new Map<number, string>();
+    const commits = possibleCommits(pipeline.requests, false, storedSql);
+    const deadline = clock.now() + endpoints.options.failoverTimeoutMs;
+    for (; ; await sleep(clock, RETRY_MS, gone)) {
+      const token = endpoints.options.token();
+      const endpoint = await endpoints.choose(token, deadline, gone);
+      if (commits.length > 0 && clock.now() > endpoint.confirmedAt + CONFIRMED_FOR_MS)
+        await endpoint.probe(token);
+      if (gone?.aborted) throw clientHasGone();
+      if (endpoint.problem !== null || endpoints.isClosed) continue;
+      call.onSending?.({ endpoint, token });
+      const outcome = await endpoint.post({ path, token, body }, gone);
+      const hasTime = clock.now() < deadline && !gone?.aborted;
+      if ("error" in outcome) {
+        if (outcome.mayHaveRun && commits.length > 0) throw unknownAfter(outcome);
+        if (outcome.isOfReplica && hasTime) continue;
+        throw outcome.error.code === "STREAM_EXPIRED" ? streamLost(outcome.error.message) : outcome.error;
+      }
+      this.#keep(outcome, { endpoint, token, storedSql }, gone);
+      if (!OF_SICK_REPLICA.includes(firstErrorIn(outcome)?.code ?? "")) return outcome;
+      if (endpoint.problem === null) await endpoint.probe(token);
+      if (endpoint.problem === null || !hasTime || !noneHasCommitted(commits, outcome)) return outcome;
+      this.closeStream(outcome.baton);
+    }
+  }
+
+  async #continue(baton: string, call: Call): Promise<Answer> {
+    const { path, body, pipeline, gone } = call;
+    if (gone?.aborted) this.closeStream(baton);
+    const stream = this.#take(baton);
+    if (stream === undefined) throw streamLost("an earlier request has failed");
+    const commits = possibleCommits(pipeline.requests, isOfTransaction(baton), stream.storedSql);
+    call.onSending?.(stream);
+    const outcome = await stream.endpoint.post({ path, token: stream.token, body }, gone);
+    if ("body" in outcome) {
+      this.#keep(outcome, stream, gone);
+      return outcome;
+    }
+    this.#tellClosed(baton, stream);
+    if (outcome.mayHaveRun && commits.length > 0) throw unknownAfter(outcome);
+    throw outcome.isOfReplica || outcome.error.code === "STREAM_EXPIRED"
+      ? streamLost(outcome.error.message)
+      : outcome.error;
+  }
+
+  #keep({ baton, base_url }: Answer, stream: KeptStream, gone: CancelSignal | undefined): void {
+    if (baton === null || stateIn(baton) !== null) return;
+    this.#kept.set(baton, { ...stream, endpoint: this.#endpoints.ownerOf(stream.endpoint, base_url) });
+    if (this.#kept.size > MAX_KEPT_STREAMS) this.closeStream(this.#kept.keys().next().value!);
+    if (gone?.aborted || this.#endpoints.isClosed) this.closeStream(baton);
+  }
+
+  #take(baton: string): KeptStream | undefined {
+    const stream = this.#kept.get(baton);
+    this.#kept.delete(baton);
+    return stream;
+  }
+
+  #tellClosed(baton: string | null, { endpoint, token }: Route): void {
+    const body = JSON.stringify({ baton, requests: [{ type: "close" }] });
+    void this.#track(endpoint.tell({ path: "/v2/pipeline", token, body }));
+  }
+
+  #track<T>(work: Promise<T>): Promise<T> {
+    this.#running.add(work);
+    return work.finally(() => this.#running.delete(work));
+  }
+}
+
+function unknownAfter({ error }: Miss): OutcomeUnknown {
+  return new OutcomeUnknown(error.message);
+}

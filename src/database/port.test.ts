@@ -1,0 +1,69 @@
+// What the removal of a token and a drain do to the streams of a port, in virtual time.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { Port } from "../sql/api/port.js";
+import { TestClient } from "../sql/hrana/client-for-tests.js";
+import { post } from "./border-for-tests.js";
+import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
+import { DatabasePortService } from "./replica/serving/port-service.js";
+
+const OLD = { token: "old", isReadOnly: false };
+const NEW = { token: "new", isReadOnly: false };
+
+async function portOn({ sessions }: SqlReplica) {
+  const port = new Port(
+    (isReadOnly) =>
+      new DatabasePortService(
+        sessions,
+        { isReadOnly, isRelayed: false },
+        { maxAnswerBytes: 1000, maxStreams: 10 },
+      ),
+  );
+  await port.setTokens([OLD]);
+  const access = port.accessOf({ headers: { authorization: "Bearer old" } })!;
+  const service = await access.service;
+  const watch = new AbortController();
+  access.watches.add(watch);
+  return { port, watch, service, client: new TestClient((path, body) => post(service, path, body)) };
+}
+
+test("token removed: its transactions and watches end, also if it only loses its right to write", () =>
+  onCluster(async (own) => {
+    for (const remaining of [NEW, { ...OLD, isReadOnly: true }]) {
+      const { port, client, watch } = await portOn(own);
+      const transaction = await client.begin();
+      await port.setTokens([NEW, OLD]);
+      await transaction.execute("CREATE TABLE t (a)");
+      await port.setTokens([remaining]);
+      assert.equal(own.sessions.context.turnHolder, null);
+      assert.ok(watch.signal.aborted);
+      await assert.rejects(transaction.execute("COMMIT"), { code: "CLOSED" });
+    }
+  }));
+
+test("a drain serves all at first, then only open transactions, and those for a bounded time", () =>
+  onCluster(async (own, _leader, cluster) => {
+    for (const finishes of [true, false]) {
+      const { port, client } = await portOn(own);
+      const drained = port.drain(cluster.time, { delayMs: 500, timeoutMs: 1000 });
+      const transaction = await client.begin();
+      await cluster.sleep(600);
+      await assert.rejects(client.rows("SELECT 1"), { code: "CLOSED" });
+      await transaction.execute(finishes ? "COMMIT" : "SELECT 1");
+      assert.equal(await drained, finishes);
+      await port.close();
+    }
+  }));
+
+test("a replica that is cut off sends no heartbeat, and ends its watches", () =>
+  onCluster(async (own, _leader, cluster) => {
+    const { service, watch } = await portOn(own);
+    const events = service.events!(null, watch.signal);
+    assert.match(
+      `${(await events.next()).value}${(await events.next()).value}`,
+      /^event: change.*\n\n:\n\n$/s,
+    );
+    cluster.isolate(own.id);
+    await assert.rejects(events.next(), { name: "Unavailable" });
+    cluster.heal();
+  }));
