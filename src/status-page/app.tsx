@@ -1,6 +1,18 @@
 // The status page: what `synod admin` shows, live. It changes nothing, and Preact renders all names and SQL as text.
 import type { Activity, MemberOverview, Overview } from "../library/admin/facts.js";
-import { alarmTexts, backupText, healthText, lagText, lockText, memberLabel, memberTable, type TextTable, workTable, workText } from "../library/admin/wording.js";
+import {
+  alarmTexts,
+  backupText,
+  healthText,
+  lagText,
+  lockText,
+  memberLabel,
+  memberTable,
+  noAlarmsText,
+  type TextTable,
+  workTable,
+  workText,
+} from "../library/admin/wording.js";
 import { Card, Drawing, Wires } from "../playground/page/card.js";
 import { Plot } from "./plot.js";
 import { activity, connection, poll, reading } from "./polling.js";
@@ -62,7 +74,7 @@ function Cluster({ overview }: { readonly overview: Overview }) {
       <section class={`health ${leader === 0 ? "failing" : isAtRisk ? "at-risk" : ""}`}>
         <h2>{healthText(overview)}</h2>
         <p>
-          {backupText(overview)} {alarms.length === 0 && "There are no alarms."}
+          {backupText(overview)} {alarms.length === 0 && noAlarmsText(overview)}
         </p>
         {alarms.map((alarm) => (
           <p class="alarm" key={alarm}>
@@ -100,7 +112,12 @@ function Ring({ members }: { readonly members: readonly MemberOverview[] }) {
           class={member.isConnected ? member.role : "down"}
           task={member.isConnected ? member.role : "unreachable"}
           details={[
-            ["name", member.name.length > MAX_NAME_LENGTH ? `…${member.name.slice(1 - MAX_NAME_LENGTH)}` : member.name || "-"],
+            [
+              "name",
+              member.name.length > MAX_NAME_LENGTH
+                ? `…${member.name.slice(1 - MAX_NAME_LENGTH)}`
+                : member.name || "-",
+            ],
             ["lag", lagText(member)],
             ["alarms", String(member.report?.alarms.length ?? "-")],
           ]}
@@ -114,7 +131,11 @@ function Transactions({ facts }: { readonly facts: Activity | null }) {
   return (
     <section class="activity">
       <h2>Activity</h2>
-      <p>{facts === null ? "Only the admin token shows transactions and statements." : `${lockText(facts)} ${workText(facts)}`}</p>
+      <p>
+        {facts === null
+          ? "Only the admin token shows transactions and statements."
+          : `${lockText(facts)} ${workText(facts)}`}
+      </p>
       {facts !== null && facts.work.length > 0 && <Table {...workTable(facts)} />}
     </section>
   );

@@ -16,7 +16,8 @@ export function Plot({ title, unit, field }: PlotProps) {
   const all = samples.value;
   const latest = all.at(-1);
   const peak = Math.max(0, ...all.map((sample) => sample[field] ?? 0));
-  const shown = (value: number | null = null): string => (value === null ? "-" : `${NUMBER.format(value)}${unit}`);
+  const shown = (value: number | null = null): string =>
+    value === null ? "-" : `${NUMBER.format(value)}${unit}`;
   const steps = all.map((sample, i) => {
     const value = sample[field];
     if (value === null) return "";

@@ -7,6 +7,7 @@ import {
   healthText,
   lockText,
   memberTable,
+  noAlarmsText,
   type TextTable,
   workTable,
   workText,
@@ -41,7 +42,7 @@ export const ACTIONS: readonly Action[] = [
         "",
         healthText(overview),
         backupText(overview),
-        ...(alarms.length === 0 ? ["There are no alarms."] : alarms),
+        ...(alarms.length === 0 ? [noAlarmsText(overview)] : alarms),
       ]);
     },
   },

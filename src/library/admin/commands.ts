@@ -21,8 +21,18 @@ export function databaseOf({ database }: Administered): NonNullable<Administered
 export async function kill(administered: Administered, id: string): Promise<string> {
   const outcome = await databaseOf(administered).kill(id);
   if (outcome === "killed") return `killed ${id}, and rolled back what it had not committed`;
+  if (outcome === "partlyCommitted")
+    return `killed ${id}, but it was a script without a transaction: its first statements are committed`;
   if (outcome === "finished")
-    throw new Refusal(409, `${id} has ended by itself first, and may have been committed`);
+    throw new Refusal(
+      409,
+      `${id} was not killed, because it has ended or is being committed: look at the activity again`,
+    );
+  if (outcome === "rebuilding")
+    throw new Refusal(
+      409,
+      `${id} was not killed, because it rebuilds a table without a transaction, and would leave that empty: let it finish`,
+    );
   throw new Refusal(
     404,
     `replica ${administered.control.status().id} has no transaction or statement ${JSON.stringify(id)}: it has ended, or runs on another replica`,
@@ -37,6 +47,8 @@ export async function removeMember({ control }: Administered, name: string): Pro
 
 export async function moveLeader({ control, agent }: Administered, name: string): Promise<string> {
   const member = findMember(control.members(), name);
+  if (!member.isVoter)
+    throw new Refusal(409, `${memberLabel(member)} has no vote, so it cannot lead: choose another one`);
   await agent.moveLeader(member.id);
   return `${memberLabel(member)} leads now`;
 }

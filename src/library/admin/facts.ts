@@ -72,5 +72,9 @@ export interface Activity {
   readonly omitted: number;
 }
 
-/** `finished`: it has ended by itself first, and may have been committed. */
-export type KillOutcome = "killed" | "finished" | "notFound";
+/**
+ * - `partlyCommitted`: it is killed, but was a script without a transaction, whose first statements are committed.
+ * - `finished`: it has ended by itself first, or is being committed.
+ * - `rebuilding`: it is left alone, because it copies rows back into a table that has been dropped.
+ */
+export type KillOutcome = "killed" | "partlyCommitted" | "finished" | "rebuilding" | "notFound";

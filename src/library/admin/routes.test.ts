@@ -13,7 +13,7 @@ async function serve(t: TestContext) {
     control: {
       ready: async () => {},
       status: () => state.status,
-      members: () => ["2", "b", "c", "c"].map((name, i) => ({ id: i + 1, name })),
+      members: () => ["2", "b", "c", "c"].map((name, i) => ({ id: i + 1, name, isVoter: true })),
       snapshot: async () => ({ pieces: "" }),
       removeMember: async (id: number) => state.removed.push(id),
     },

@@ -36,6 +36,13 @@ export function alarmTexts({ members }: Overview): string[] {
   return Array.from(raisers, ([alarm, labels]) => `${labels.join(", ")}: ${alarm}`);
 }
 
+export function noAlarmsText({ members }: Overview): string {
+  const silent = members.filter(({ report }) => report === null).map(memberLabel);
+  return silent.length === 0
+    ? "There are no alarms."
+    : `No alarms are known, but there is no answer from ${silent.join(", ")}.`;
+}
+
 export function roleText({ role, isConnected }: MemberOverview): string {
   if (isConnected) return role;
   return role === "follower" ? "unreachable" : `${role}, unreachable`;

@@ -30,7 +30,16 @@ interface CardProps extends Omit<ComponentProps<"g">, "id" | "class"> {
   readonly children?: ComponentChildren;
 }
 
-export function Card({ id, number = id, replicas, task, details, class: classes, children, ...rest }: CardProps) {
+export function Card({
+  id,
+  number = id,
+  replicas,
+  task,
+  details,
+  class: classes,
+  children,
+  ...rest
+}: CardProps) {
   const { x, y } = placeOf(id, replicas);
   return (
     <g
