@@ -1,7 +1,9 @@
 // What an operator sees of transactions and of the write lock, and what a kill does, in virtual time.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
+import { NEW_CONNECTION } from "./engine/stream-values.js";
 import { SyncSession } from "./program/sync/sync-session.js";
 import { LONG_HOLD_MS } from "./replica/sessions/lock-holds.js";
 import { drive, rowsOf, SimulatedSync } from "./sync-for-tests.js";
@@ -143,4 +145,20 @@ scene("kill sync: a synchronous transaction loses the lock at once, and hears of
   for (const late of [INSERT, "COMMIT"]) await assert.rejects(run(late), KILLED);
   await run(INSERT);
   assert.equal(await countOn(other), 2);
+});
+
+scene("a rebuild that has dropped its table is not killed", async (own) => {
+  const connection = own.sessions.connect(NEW_CONNECTION);
+  for (const sql of [
+    INSERT,
+    "CREATE TABLE spare (a)",
+    "INSERT INTO spare SELECT a FROM t",
+    "DROP TABLE t",
+    "CREATE TABLE t (a)",
+  ])
+    await connection.execute(plainQuery(sql));
+  const copying = connection.execute(plainQuery("INSERT INTO t SELECT a FROM spare"));
+  assert.equal(await killLast(own), "rebuilding");
+  await copying;
+  assert.equal(await countOn(own), 1);
 });

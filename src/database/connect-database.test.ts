@@ -25,7 +25,7 @@ function clientAt(url: string, token: string, send = fetch): TestClient {
   });
 }
 
-async function scene(t: TestContext, authToken = FULL) {
+async function scene(t: TestContext, authToken: string | (() => string) = FULL) {
   const replica = openDatabase({ dataDir: ":memory:", idleTransactionMs: 60_000 }).on("fault", () => {});
   const addresses = [await freePort(), await freePort()].map((port) => `127.0.0.1:${port}`);
   const listen = (address: string) => replica.listen({ address, authToken: FULL, readOnlyToken: READER });
@@ -124,7 +124,7 @@ test("token read-only: it changes nothing, takes no lock, and cannot use another
     await assert.rejects(run(sql), refused, sql);
     for (const script of [sql, `BEGIN IMMEDIATE; ${sql}; COMMIT`, `SAVEPOINT a; ${sql}; RELEASE a`])
       await assert.rejects(reader.script(script), refused, script);
-    assert.match(String(await reader.batch([sql])), /read-?only/);
+    assert.match(String(await reader.batch([sql, "SELECT 1"])), /read-?only/);
   }
   await run("BEGIN EXCLUSIVE");
   const writer = await clientAt(url, FULL).begin();
@@ -147,6 +147,17 @@ test("a watch misses no commit from between two replicas, and other clients get 
   await Promise.all([failOver(), local.execute(INSERT)]);
   assert.equal((await counts.next()).value, 1);
   assert.match(await events.text(), /^event: change\ndata: \{\}\n\n.*event: end\n/s);
+});
+
+test("a token that cannot be read for a moment fails no later call, and never lets a transaction commit in parts", async (t) => {
+  let token = "";
+  const { run } = await scene(t, () => token);
+  await run("BEGIN");
+  token = FULL;
+  for (const sql of [INSERT, "COMMIT"]) await assert.rejects(run(sql), /authToken has failed/);
+  await run(INSERT);
+  token = "";
+  assert.equal(await run("SELECT count(*) FROM t"), 1);
 });
 
 test("mistakes get errors that name them", async (t) => {

@@ -1,4 +1,5 @@
 // `connectDatabase`: the drivers of an open database, for one whose replicas are in other processes.
+
 import { checkKnown } from "../base/known-options.js";
 import { messageOf } from "../base/thrown.js";
 import { MAX_TIMER_MS } from "../base/timer-limit.js";
@@ -6,6 +7,7 @@ import { checkToken, shown } from "../library/for-products/files.js";
 import { pemOf } from "../library/for-products/http.js";
 import { wholeNumber } from "../sql/api/listen-options.js";
 import { fetchOf, prismaFetchOf } from "../sql/hrana/fetch.js";
+import { SqlError } from "../sql/queries/sql-error.js";
 import type { ConnectedDatabase, ConnectOptions } from "./client/api.js";
 import { DatabaseClient } from "./client/database-client.js";
 import { nodeTransport } from "./client/node-transport.js";
@@ -21,17 +23,9 @@ export function connectDatabase(options: ConnectOptions): ConnectedDatabase {
   checkKnown("connectDatabase", options, ["urls", "authToken", "ca", "failoverTimeoutMs"]);
   const { authToken, ca, failoverTimeoutMs = 15_000 } = options;
   const urls = checkUrls(options.urls);
-  const token = (): string => {
-    const given = typeof authToken === "function" ? authToken() : authToken;
-    // A token from a file ends with a line break.
-    const trimmed = typeof given === "string" ? given.trim() : given;
-    checkToken("connectDatabase", trimmed);
-    return trimmed;
-  };
-  if (typeof authToken !== "function") token();
   const client = new DatabaseClient(nodeTransport(ca === undefined ? undefined : readCa(ca, urls)), {
     urls,
-    token,
+    token: tokenSource(authToken),
     failoverTimeoutMs: wholeNumber("failoverTimeoutMs", failoverTimeoutMs, MAX_TIMER_MS),
   });
   const close = (): Promise<void> => client.close();
@@ -45,6 +39,27 @@ export function connectDatabase(options: ConnectOptions): ConnectedDatabase {
     },
     close,
     [Symbol.asyncDispose]: close,
+  };
+}
+
+/** A file that is being rewritten is empty or missing for a moment, so the last valid token stays in use. */
+function tokenSource(authToken: ConnectOptions["authToken"]): () => string {
+  const read = (): string => {
+    const given = typeof authToken === "function" ? authToken() : authToken;
+    // A token from a file ends with a line break.
+    const trimmed = typeof given === "string" ? given.trim() : given;
+    checkToken("connectDatabase", trimmed);
+    return trimmed;
+  };
+  let token = typeof authToken === "function" ? null : read();
+  return () => {
+    try {
+      token = read();
+    } catch (error) {
+      if (token === null)
+        throw new SqlError("UNAUTHORIZED", `the function authToken has failed: ${messageOf(error)}`);
+    }
+    return token;
   };
 }
 

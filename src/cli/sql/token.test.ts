@@ -15,6 +15,7 @@ test("a list has comments and read-only tokens, and a mistake never gives more r
     { token: A, isReadOnly: false },
     { token: `b${A}`, isReadOnly: true },
   ]);
+  assert.equal(parseTokens(`#${A} as-is\nb${A} read-write`, "f").length, 2);
   for (const text of [
     "",
     "# none",
@@ -25,6 +26,8 @@ test("a list has comments and read-only tokens, and a mistake never gives more r
     `${A}\n${A} read-only`,
     `${A} # read-only`,
     `#${A}\nb${A}`,
+    `#${A} read-only\nb${A}`,
+    `#${A} read-write\nb${A}`,
     `${A},read-only\nb${A}`,
   ])
     assert.throws(

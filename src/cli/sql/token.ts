@@ -7,6 +7,8 @@ import { UsageError } from "../failures.js";
 
 const READ_ONLY = "read-only";
 const READ_WRITE = "read-write";
+/** Marks a token that only looks disabled or restricted. No ordinary line has this, so `#` before one never passes. */
+const AS_IS = "as-is";
 const RULE = `a token of at least ${LEAST_TOKEN_LENGTH} ASCII characters without spaces, as from "openssl rand -hex 16"`;
 
 /**
@@ -23,13 +25,13 @@ export function parseTokens(text: string, source: string): PortToken[] {
     if (token === "") continue;
     const place = `line ${i + 1} of ${source}`;
     const isReadOnly = rest.join(" ") === READ_ONLY;
-    if (!isToken(token) || !["", READ_ONLY, READ_WRITE].includes(rest.join(" ")))
+    if (!isToken(token) || !["", READ_ONLY, READ_WRITE, AS_IS].includes(rest.join(" ")))
       throw new UsageError(`${place} must have ${RULE}, followed only by "${READ_ONLY}" or "# a comment"`);
-    const looksRestricted = token.startsWith("#") || /read.?only/i.test(line);
+    const looksRestricted = token.startsWith("#") || (rest.length === 0 && /read.?only/i.test(line));
     // A token on its own stays valid, whatever it looks like.
-    if (looksRestricted && rest.length === 0 && text.trim() !== token)
+    if (looksRestricted && rest[0] !== AS_IS && text.trim() !== token)
       throw new UsageError(
-        `${place} would give full access: write "TOKEN ${READ_ONLY}" to restrict it, "# TOKEN" to disable it, or "TOKEN ${READ_WRITE}" if you mean it`,
+        `${place} would give more access than it seems to: write "TOKEN ${READ_ONLY}" to restrict it, "# TOKEN" to disable it, or "TOKEN ${AS_IS}" if you mean it`,
       );
     if (tokens.get(token) === !isReadOnly)
       throw new UsageError(`${place} repeats a token with other rights: remove one of the two`);

@@ -33,4 +33,8 @@ export interface PortConnectionCall {
   readonly patienceMs: number | null;
 }
 
-export type CallSignalName = "interrupt" | "read-behind";
+/** The busy timeout of the package `sqlite3`. */
+export const PATIENCE_MS = 1000;
+
+/** `give-way` is `read-behind`, while a transaction of the client is silent on another replica. */
+export type CallSignalName = "interrupt" | "read-behind" | "give-way";

@@ -72,10 +72,14 @@ function objectIn(text: string): Record<string, unknown> {
   }
 }
 
-export function firstErrorIn({ results }: Answer): SqlError | undefined {
-  const found = results
+export function errorsIn({ results }: Answer): ErrorJson[] {
+  return results
     .flatMap(({ error, response }) => error ?? response?.result?.step_errors ?? [])
-    .find(Boolean);
+    .filter((error) => error !== null);
+}
+
+export function firstErrorIn(answer: Answer): SqlError | undefined {
+  const [found] = errorsIn(answer);
   return found ? errorNamed(found.code, found.message) : undefined;
 }
 

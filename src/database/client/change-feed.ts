@@ -12,6 +12,8 @@ import { bodyOf } from "./transport.js";
 
 const MAX_SILENCE_MS = 3 * HEARTBEAT_MS;
 const RETRY_MS = 100;
+/** A proxy that does not pass the route on answers with these, whichever replica is behind it. */
+const BLOCKED_BY_PROXY = [403, 404];
 
 export class ChangeFeed {
   readonly #endpoints: Endpoints;
@@ -44,7 +46,7 @@ export class ChangeFeed {
     const { signal } = this.#stopping;
     for (; !signal.aborted; await sleep(endpoints.transport.clock, RETRY_MS, signal)) {
       const token = endpoints.options.token();
-      const endpoint = await endpoints.choose(token, Number.POSITIVE_INFINITY, signal);
+      const endpoint = await endpoints.choose(Number.POSITIVE_INFINITY, signal);
       if (signal.aborted) return;
       const { error, isOfReplica } = await this.#subscribe(endpoint, token);
       if (signal.aborted) return;
@@ -73,7 +75,11 @@ export class ChangeFeed {
         signal: controller.signal,
       });
       const refusal = reply.status === 200 ? null : readAnswer(url, reply.status, await bodyOf(reply));
-      if (refusal !== null && "error" in refusal) return refusal;
+      if (refusal !== null && "error" in refusal)
+        return {
+          error: refusal.error,
+          isOfReplica: refusal.isOfReplica && !BLOCKED_BY_PROXY.includes(reply.status),
+        };
       let unfinished = "";
       for await (const piece of reply.pieces) {
         stopTimer();

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readPipeline } from "../../sql/hrana/requests.js";
-import { possibleCommits } from "./effects.js";
+import { noneHasCommitted, possibleCommits } from "./effects.js";
 
 const WRITE = "DELETE FROM t";
 const execute = (sql: string) => ({ type: "execute", stmt: { sql } });
@@ -54,4 +54,19 @@ test("client unchained: a statement that runs even if its transaction has failed
   assert.equal(mayCommit(true, execute(WRITE), execute(WRITE)), true);
   assert.equal(mayCommit(true, execute("RELEASE a")), true);
   assert.equal(mayCommit(false, batch(false, "BEGIN", WRITE)), true);
+});
+
+test("a batch that only reads commits nothing, unless a transaction was open before it", () => {
+  const reading = batch(true, "BEGIN", "SELECT 1", "COMMIT");
+  assert.equal(mayCommit(false, reading), false);
+  assert.equal(mayCommit(true, reading), true);
+  assert.equal(mayCommit(false, batch(true, "BEGIN", WRITE), batch(true, "COMMIT")), true);
+});
+
+test("a COMMIT does not count as skipped if its BEGIN reports an unknown outcome", () => {
+  for (const code of ["SQLITE_BUSY", "OUTCOME_UNKNOWN"]) {
+    const result = { step_results: [null, null], step_errors: [{ code, message: "" }, null] };
+    const answer = { body: "", baton: null, base_url: null, results: [{ response: { result } }] };
+    assert.equal(noneHasCommitted([{ request: 0, step: 1 }], answer), code === "SQLITE_BUSY");
+  }
 });

@@ -3,7 +3,7 @@ import type { Condition, SqlSource, StreamRequest } from "../../sql/hrana/reques
 import { firstTokens, headOf, statementsOf } from "../engine/sql-text.js";
 import { kindOf } from "../engine/statement-kind.js";
 import { STREAM_PRAGMAS } from "../engine/stream-values.js";
-import type { Answer } from "./answers.js";
+import { type Answer, errorsIn } from "./answers.js";
 
 /** A request of a pipeline, or one step of a batch. */
 export interface Place {
@@ -25,6 +25,7 @@ export function possibleCommits(
     typeof source === "string" ? source : stored.get(source);
   // A statement that fails may end the transaction, and the next request runs all the same.
   let isInTransaction = wasInTransaction;
+  let isFirst = !wasInTransaction;
   for (const [request, each] of requests.entries()) {
     if (each.type === "store_sql" && !stored.has(each.id)) stored.set(each.id, each.sql);
     if (each.type === "close_sql") stored.delete(each.id);
@@ -33,25 +34,41 @@ export function possibleCommits(
     } else if (each.type === "sequence") {
       if (scriptMayCommit(textOf(each.sql), isInTransaction)) places.push({ request });
     } else if (each.type === "batch") {
-      for (const [step, { condition, stmt }] of each.steps.entries()) {
+      // Its COMMIT has nothing to commit if no earlier request can have written either.
+      const isHarmless = isFirst && each.steps.every(({ stmt }) => writesNothing(textOf(stmt.sql)));
+      for (const [step, { condition, stmt }] of isHarmless ? [] : each.steps.entries()) {
         isInTransaction &&= step === 0 || needsSuccessOf(condition, step - 1);
         if (mayCommit(textOf(stmt.sql), isInTransaction)) places.push({ request, step });
         isInTransaction = isOpenAfter(textOf(stmt.sql), isInTransaction);
       }
     } else if (each.type !== "describe") continue;
     isInTransaction = false;
+    isFirst = false;
   }
   return places;
 }
 
 /** Whether the answer proves that none of these has committed: each was skipped, or has failed with `SQLITE_BUSY`. */
-export function noneHasCommitted(places: readonly Place[], { results }: Answer): boolean {
+export function noneHasCommitted(places: readonly Place[], answer: Answer): boolean {
+  // A transaction that runs as a whole reports its failure at its BEGIN, so its COMMIT looks skipped.
+  if (errorsIn(answer).some(({ code }) => code === "OUTCOME_UNKNOWN")) return false;
   return places.every(({ request, step }) => {
-    const { error, response } = results[request] ?? {};
+    const { error, response } = answer.results[request] ?? {};
     if (step === undefined) return error?.code === "SQLITE_BUSY";
     const { step_results, step_errors } = response?.result ?? {};
     return step_results?.[step] === null && (step_errors?.[step]?.code ?? "SQLITE_BUSY") === "SQLITE_BUSY";
   });
+}
+
+/** A deferred transaction begins even on a replica that cannot serve it. */
+export function beginsTransaction([first]: readonly StreamRequest[]): boolean {
+  return (
+    first?.type === "execute" && typeof first.stmt.sql === "string" && isOpenAfter(first.stmt.sql, false)
+  );
+}
+
+function writesNothing(sql: string | undefined): boolean {
+  return sql !== undefined && (headOf(sql, 1) === "COMMIT" || !mayCommit(sql, false));
 }
 
 /** A script stops at its first error. */

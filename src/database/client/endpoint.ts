@@ -10,7 +10,9 @@ import { type Answer, firstErrorIn, type Miss, readAnswer } from "./answers.js";
 import { bodyOf, type Exchange, type Transport } from "./transport.js";
 
 const TICK_MS = 500;
-export const PROBE_TIMEOUT_MS = 4000;
+const PROBE_TIMEOUT_MS = 4000;
+/** The first tick of a request only begins to probe. */
+const MAX_SILENT_TICKS = 1 + PROBE_TIMEOUT_MS / TICK_MS;
 /** Reads are linearizable, so this succeeds only on a replica that has its state and a majority. */
 const PROBE = {
   path: "/v2/pipeline",
@@ -34,7 +36,6 @@ export function afterAwake(clock: Timers, ms: number, task: () => void): () => v
 export class Endpoint {
   readonly url: string;
   readonly #transport: Transport;
-  readonly #running = new Set<AbortController>();
   #probing: Promise<void> | null = null;
   #probedAt = Number.NEGATIVE_INFINITY;
   /** This counts its replies of any kind. */
@@ -55,13 +56,16 @@ export class Endpoint {
     const controller = new AbortController();
     const abort = (): void => controller.abort(gone?.reason);
     gone?.addEventListener("abort", abort);
-    this.#running.add(controller);
+    let replies = this.#replies;
+    let silentTicks = 0;
     const stopProbes = every(clock, TICK_MS, () => {
-      if (clock.now() >= this.#probedAt + TICK_MS) void this.probe(request.token);
+      silentTicks = replies === this.#replies ? silentTicks + 1 : 0;
+      replies = this.#replies;
+      if (silentTicks >= MAX_SILENT_TICKS) controller.abort(silence());
+      else if (clock.now() >= this.#probedAt + TICK_MS) void this.probe(request.token);
     });
     const outcome = await this.#exchange(request, controller.signal);
     stopProbes();
-    this.#running.delete(controller);
     gone?.removeEventListener("abort", abort);
     if ("error" in outcome && outcome.isOfReplica && !gone?.aborted) this.problem = outcome.error;
     return outcome;
@@ -84,17 +88,13 @@ export class Endpoint {
 
   async #probe(token: string): Promise<void> {
     const { clock } = this.#transport;
-    const replies = this.#replies;
     const startedAt = clock.now();
     this.#probedAt = startedAt;
     // During an election the probe waits too, but this route needs no majority.
-    const stopAsking = afterAwake(clock, TICK_MS, () => void this.tell({ path: "/health", token }));
+    const stopAsking = every(clock, 2 * TICK_MS, () => void this.tell({ path: "/health", token }));
     const outcome = await this.tell({ ...PROBE, token }).finally(stopAsking);
     const failure = "error" in outcome ? outcome.error : firstErrorIn(outcome);
     if (failure !== undefined || this.confirmedAt >= startedAt) this.problem = failure ?? null;
-    // A port that refuses connections may still answer the requests that it has.
-    if (this.#replies === replies && clock.now() >= startedAt + PROBE_TIMEOUT_MS - TICK_MS)
-      for (const controller of this.#running) controller.abort(silence());
   }
 
   async #exchange(request: Request, signal: AbortSignal): Promise<Answer | Miss> {

@@ -12,6 +12,7 @@ const STAGGER_MS = 200;
 export interface ClientOptions {
   readonly urls: readonly string[];
   readonly failoverTimeoutMs: number;
+  /** Throws an `SqlError`, but never once it has returned a token. Call it before `choose`. */
   token(): string;
 }
 
@@ -27,9 +28,8 @@ export class Endpoints {
   readonly #advertised = new Map<string, Endpoint>();
   readonly #waiters: Waiters;
   #current: number;
-  /** The search runs while calls wait for it, with the token of the latest. */
+  /** The search runs while calls wait for it. */
   #waiting = 0;
-  #token = "";
   #isSearching = false;
   /** This counts the rounds of probes in which every replica has refused the token. */
   #refusedRounds = 0;
@@ -49,12 +49,11 @@ export class Endpoints {
   }
 
   /** Throws an `SqlError` if none works by the deadline. */
-  async choose(token: string, deadline: number, signal?: CancelSignal): Promise<Endpoint> {
+  async choose(deadline: number, signal?: CancelSignal): Promise<Endpoint> {
     const refusedRounds = this.#refusedRounds;
     const isDecided = (): boolean =>
       this.isClosed || this.#chosen.problem === null || this.#refusedRounds > refusedRounds;
     while (!isDecided() && !signal?.aborted && this.transport.clock.now() < deadline) {
-      this.#token = token;
       this.#waiting += 1;
       if (!this.#isSearching) void this.#search();
       await this.#waiters.until(isDecided, { at: deadline, signal });
@@ -105,7 +104,7 @@ export class Endpoints {
 
   async #try(index: number): Promise<void> {
     const endpoint = this.#listed[index]!;
-    await endpoint.probe(this.#token);
+    await endpoint.probe(this.options.token());
     if (endpoint.problem === null && this.#chosen.problem !== null) this.#current = index;
     this.#waiters.wake();
   }

@@ -8,7 +8,12 @@ import { CONNECTION_PATH, SIGNAL_PATH } from "../../sql/hrana/extensions.js";
 import { storedValueJson } from "../../sql/hrana/responses.js";
 import { NO_RESULT, type Outcome } from "../../sql/queries/results.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
-import type { CallSignalName, PortConnectionCall, PortConnectionState } from "../border/port-connection.js";
+import {
+  type CallSignalName,
+  PATIENCE_MS,
+  type PortConnectionCall,
+  type PortConnectionState,
+} from "../border/port-connection.js";
 import { statementsOf } from "../engine/sql-text.js";
 import {
   foreignKeysSetBy,
@@ -225,6 +230,9 @@ export class RoutedConnection implements Sqlite3Connection {
     const sendSignal = async (): Promise<void> => {
       if (route === undefined || this.#signal === null || isSignalling) return;
       isSignalling = true;
+      const silentSince = this.now() - (this.#patienceMs ?? PATIENCE_MS);
+      if (this.#signal === "read-behind" && this.#router.hasSilentTransaction(route.endpoint, silentSince))
+        this.#signal = "give-way";
       await route.endpoint.tell({
         path: `${SIGNAL_PATH}/${call.id}/${this.#signal}`,
         token: route.token,

@@ -8,7 +8,7 @@ import type { Pipeline } from "../../sql/hrana/requests.js";
 import { sqlErrorOf } from "../../sql/queries/replica-errors.js";
 import { busy, clientHasGone, SqlError } from "../../sql/queries/sql-error.js";
 import { type Answer, firstErrorIn, type Miss } from "./answers.js";
-import { noneHasCommitted, possibleCommits } from "./effects.js";
+import { beginsTransaction, noneHasCommitted, possibleCommits } from "./effects.js";
 import type { Endpoint } from "./endpoint.js";
 import { clientClosed, type Endpoints } from "./endpoints.js";
 
@@ -51,7 +51,7 @@ export function streamLost(cause: string): SqlError {
 export class Router {
   readonly #endpoints: Endpoints;
   /** The streams that only one replica can continue, by their batons, oldest first. */
-  readonly #kept = new Map<string, KeptStream>();
+  readonly #kept = new Map<string, KeptStream & { readonly silentSince: number }>();
   readonly #running = new Set<Promise<unknown>>();
   /** This counts the calls that have failed for lack of a replica or a majority. A live query then tries again. */
   busyCalls = 0;
@@ -68,8 +68,16 @@ export class Router {
       baton === null || stateIn(baton) !== null ? this.#sendAnywhere(call) : this.#continue(baton, call);
     const outcome = await this.#track(sending).catch(sqlErrorOf);
     const error = outcome instanceof SqlError ? outcome : firstErrorIn(outcome);
-    if (error !== undefined && OF_SICK_REPLICA.includes(error.code)) this.busyCalls += 1;
+    if (error !== undefined && (OF_SICK_REPLICA.includes(error.code) || error.code === "OUTCOME_UNKNOWN"))
+      this.busyCalls += 1;
     return outcome;
+  }
+
+  /** Whether a transaction on another replica than `beside` has been waiting for the program since `time`. */
+  hasSilentTransaction(beside: Endpoint, time: number): boolean {
+    for (const [baton, { endpoint, silentSince }] of this.#kept)
+      if (endpoint !== beside && silentSince <= time && isOfTransaction(baton)) return true;
+    return false;
   }
 
   /** Rolls back its transaction. If the replica does not hear of that, the transaction expires. */
@@ -95,11 +103,12 @@ export class Router {
     const { path, body, pipeline, gone } = call;
     const storedSql = new Map<number, string>();
     const commits = possibleCommits(pipeline.requests, false, storedSql);
+    const needsConfirmation = commits.length > 0 || beginsTransaction(pipeline.requests);
     const deadline = clock.now() + endpoints.options.failoverTimeoutMs;
     for (; ; await sleep(clock, RETRY_MS, gone)) {
       const token = endpoints.options.token();
-      const endpoint = await endpoints.choose(token, deadline, gone);
-      if (commits.length > 0 && clock.now() > endpoint.confirmedAt + CONFIRMED_FOR_MS)
+      const endpoint = await endpoints.choose(deadline, gone);
+      if (needsConfirmation && clock.now() > endpoint.confirmedAt + CONFIRMED_FOR_MS)
         await endpoint.probe(token);
       if (gone?.aborted) throw clientHasGone();
       if (endpoint.problem !== null || endpoints.isClosed) continue;
@@ -129,6 +138,9 @@ export class Router {
     const outcome = await stream.endpoint.post({ path, token: stream.token, body }, gone);
     if ("body" in outcome) {
       this.#keep(outcome, stream, gone);
+      // The program is about to try again.
+      if (OF_SICK_REPLICA.includes(firstErrorIn(outcome)?.code ?? ""))
+        void stream.endpoint.probe(stream.token);
       return outcome;
     }
     this.#tellClosed(baton, stream);
@@ -140,7 +152,11 @@ export class Router {
 
   #keep({ baton, base_url }: Answer, stream: KeptStream, gone: CancelSignal | undefined): void {
     if (baton === null || stateIn(baton) !== null) return;
-    this.#kept.set(baton, { ...stream, endpoint: this.#endpoints.ownerOf(stream.endpoint, base_url) });
+    this.#kept.set(baton, {
+      ...stream,
+      silentSince: this.#endpoints.transport.clock.now(),
+      endpoint: this.#endpoints.ownerOf(stream.endpoint, base_url),
+    });
     if (this.#kept.size > MAX_KEPT_STREAMS) this.closeStream(this.#kept.keys().next().value!);
     if (gone?.aborted || this.#endpoints.isClosed) this.closeStream(baton);
   }

@@ -81,6 +81,6 @@ export function abandoned(): SqlError {
 export function killedByOperator(): SqlError {
   return sqliteError(
     Code.INTERRUPT,
-    "an operator has killed this statement or its transaction, which was rolled back",
+    "an operator has killed this statement or its transaction, and what was not yet committed is rolled back",
   );
 }

@@ -1,7 +1,7 @@
 // Serves the admin routes on a port of their own.
 import { once } from "node:events";
 import { hostPortText } from "../../base/host-port.js";
-import { closeHttpServer, httpServerOf } from "../node/network/http-server.js";
+import { closerOf, httpServerOf } from "../node/network/http-server.js";
 import { ListenError } from "../node/network/listen-error.js";
 import { hasToken } from "../node/network/tokens.js";
 import { NodeClock } from "../node/node-clock.js";
@@ -27,6 +27,7 @@ export async function listenForAdmin(
     if (caller === "stranger") refuse(response, 401, "the admin token is missing or wrong");
     else refuse(response, 404, "this is an admin port, which has no such route, and runs no SQL");
   });
+  const closeServer = closerOf(server);
   server.maxConnections = MAX_CONNECTIONS;
   const waitsAgain = waitForPredecessor(new NodeClock(), isClosing, (text) => logger?.info({}, text));
   while (!server.listening) {
@@ -41,5 +42,5 @@ export async function listenForAdmin(
   }
   server.on("error", (error) => logger?.warn({ error }, "the admin port cannot accept a connection"));
   let closed: Promise<void> | undefined;
-  return { close: () => (closed ??= closeHttpServer(server)) };
+  return { close: () => (closed ??= closeServer()) };
 }

@@ -1,4 +1,4 @@
 // What a product needs for an HTTP port of its own, and for its client.
 
 export { NotSent, sendRequest } from "../node/network/http-request.js";
-export { closeHttpServer, httpServerOf, pemOf } from "../node/network/http-server.js";
+export { closerOf, httpServerOf, pemOf } from "../node/network/http-server.js";

@@ -5,7 +5,7 @@ import type { IncomingMessage, RequestListener, Server, ServerResponse } from "n
 import type { AddressInfo } from "node:net";
 import { hostPortText } from "../../base/host-port.js";
 import { messageOf } from "../../base/thrown.js";
-import { closeHttpServer, httpServerOf } from "../../library/for-products/http.js";
+import { closerOf, httpServerOf } from "../../library/for-products/http.js";
 import type { Backend } from "../hrana/backend.js";
 import { DRAINING_HEADER, WATCH_PATH } from "../hrana/extensions.js";
 import { closedRefusal, HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
@@ -73,6 +73,7 @@ export async function listenFor(
     );
   };
   const server = options[OWN_SERVER]?.(onRequest, port) ?? httpServerOf("listen", tls, onRequest);
+  const closeServer = closerOf(server);
   server.maxConnections = 2 * maxStreams + SPARE_CONNECTIONS;
   await port.setTokens(options.tokens);
   try {
@@ -90,7 +91,7 @@ export async function listenFor(
   const address = hostPortText({ host, port: (server.address() as AddressInfo).port });
   let closed: Promise<void> | undefined;
   const close = async (): Promise<void> => {
-    await Promise.all([port.close(), closeHttpServer(server)]);
+    await Promise.all([port.close(), closeServer()]);
   };
   return { url: `${tls === undefined ? "http" : "https"}://${address}`, close: () => (closed ??= close()) };
 }
@@ -115,7 +116,11 @@ async function answerTo(
   const isWatch = method === "GET" && path === WATCH_PATH;
   if (isWatch && port.isDraining) return closedRefusal();
   if (isWatch && port.watchCount >= maxStreams)
-    return refusal(503, "SQLITE_BUSY", `${maxStreams} watches are open: close some, or raise maxStreams`);
+    return refusal(
+      429,
+      "TOO_MANY_WATCHES",
+      `${maxStreams} watches are open: close some, or raise maxStreams`,
+    );
   const gone = new AbortController();
   const open = (isWatch ? access.watches : access.requests).add(gone);
   response.on("close", () => {

@@ -39,6 +39,7 @@ test("an operator finds and kills a backfill that blocks its process, and then c
   const { id } = await endlessAt(urlOf(2));
   assert.match(await admin([urlOf(1), "activity"]), /held by replica 2 \(r2\)/);
   assert.match(await admin([urlOf(2), "activity"]), /has the lock +\| connectSync .* WHERE i != \?/);
+  assert.match(await (await asAdmin(`${urlOf(2)}/metrics`)).text(), /^synod_has_leader\{.*\} 1/m);
   await assert.rejects(admin([urlOf(1), "kill", id]), /runs on another replica/);
   assert.match(await admin([urlOf(2), "kill", id]), /^killed/);
   assert.equal(await app.says("SQLITE_INTERRUPT an operator has killed"), 2);
@@ -77,4 +78,16 @@ test("with synod sql serve, only the admin token sees and kills a statement, and
     assert.equal((await asAdmin(`${url}/kill?id=${(await endlessAt(url)).id}`, "POST")).status, 200);
     await failed;
   }
+  const script = fetch(`${url}/v3/pipeline`, {
+    method: "POST",
+    headers: { authorization: `Bearer ${SQL_ENV.SYNOD_TOKEN}` },
+    body: JSON.stringify({
+      requests: [{ type: "sequence", sql: `CREATE TABLE first (a); INSERT INTO first ${ENDLESS}` }],
+    }),
+  });
+  const { id } = await until(async () =>
+    (await activityAt(url)).work.find((work) => work.hasLock && work.sql.includes("further statements")),
+  );
+  assert.match(await admin([url, "kill", id]), /its first statements are committed/);
+  assert.match(await (await script).text(), /an operator has killed/);
 });

@@ -3,10 +3,11 @@
 import { messageOf } from "../../../base/thrown.js";
 import { headOf } from "../../../database/engine/sql-text.js";
 import { kindOf } from "../../../database/engine/statement-kind.js";
+import { NotSent } from "../../../library/node/network/http-request.js";
 import { randomHex } from "../../../library/node/random-hex.js";
 import { batonOf, stateIn } from "../../../sql/hrana/baton.js";
 import { type Answer, type Ran, type Rows, readAnswer, ShellError } from "./answers.js";
-import { NotSent, type Transport } from "./transport.js";
+import type { Transport } from "./transport.js";
 
 export interface Statement {
   readonly sql: string;

@@ -2,6 +2,7 @@
 
 import { assert } from "../../../base/assert.js";
 import { every, repeat } from "../../../base/wait.js";
+import type { KillOutcome } from "../../../library/for-products/admin.js";
 import { isBusy } from "../../../library/for-products/errors.js";
 import { CallSignal } from "../../../library/for-products/threads.js";
 import { busy, clientHasGone, idleForTooLong } from "../../../sql/queries/sql-error.js";
@@ -98,12 +99,12 @@ export class SyncTurn implements Killable {
   }
 
   /** The other writers go on at once, even if the program's thread hangs. */
-  async kill(): Promise<boolean> {
-    if (this.#committing !== null) return false;
+  async kill(): Promise<KillOutcome> {
+    if (this.#committing !== null) return "finished";
     this.#isKilled = true;
     if (this.#attempt !== null) this.#parts.shared.killTurn();
     this.release();
-    return true;
+    return "killed";
   }
 
   /** A commit that has all its pieces goes on. */

@@ -14,12 +14,15 @@ import { decodeValues, encodeValues } from "../../engine/stream-values.js";
 import type { LastingConnection } from "./lasting-connection.js";
 import { LONG_SILENCE_MS } from "./own-stream.js";
 
+/** Few connections can have temporary tables, and a script that runs every minute may exit without closing its own. */
+const TEMPORARY_SILENCE_MS = 300_000;
+
 export class ConnectionStream implements StreamSession {
   readonly #connection: LastingConnection;
   readonly #calls: Map<string, ConnectionStream>;
   /** The latest call. It is null until the first, which brings the state. */
   #call: Pick<PortConnectionCall, "id" | "stopsAtFirstRow" | "queuedMs"> | null = null;
-  #isReadBehind = false;
+  #readSignal: Exclude<CallSignalName, "interrupt"> | null = null;
   onBegin: () => void = () => {};
 
   /** It is in `calls` while it runs one. */
@@ -39,7 +42,8 @@ export class ConnectionStream implements StreamSession {
 
   get extraSilenceMs(): number {
     const { isInReadOnlyTransaction, hasTemporaryObjects } = this.#connection.session;
-    return isInReadOnlyTransaction || hasTemporaryObjects ? LONG_SILENCE_MS : 0;
+    if (hasTemporaryObjects) return TEMPORARY_SILENCE_MS;
+    return isInReadOnlyTransaction ? LONG_SILENCE_MS : 0;
   }
 
   beginPipeline(given: unknown): void {
@@ -53,7 +57,7 @@ export class ConnectionStream implements StreamSession {
       stopsAtFirstRow: stopsAtFirstRow === true,
       queuedMs: integerIn(queuedMs, "queuedMs"),
     };
-    this.#isReadBehind = false;
+    this.#readSignal = null;
     this.#calls.set(this.#call.id, this);
   }
 
@@ -71,7 +75,7 @@ export class ConnectionStream implements StreamSession {
 
   signal(name: string): void {
     if (name === ("interrupt" satisfies CallSignalName)) this.#connection.interrupt();
-    if (name === ("read-behind" satisfies CallSignalName)) this.#isReadBehind = true;
+    if (name === "read-behind" || name === "give-way") this.#readSignal = name;
   }
 
   unfinished(): null {
@@ -88,7 +92,11 @@ export class ConnectionStream implements StreamSession {
     connection.maxAnswerBytes = mostBytes;
     return connection.executeQueued(
       { ...query, stopsAtFirstRow, hasOptionalArguments: true },
-      { calledAt: connection.now() - queuedMs, isReadBehind: () => this.#isReadBehind },
+      {
+        calledAt: connection.now() - queuedMs,
+        isReadBehind: () => this.#readSignal !== null,
+        isSilentElsewhere: () => this.#readSignal === "give-way",
+      },
     );
   }
 

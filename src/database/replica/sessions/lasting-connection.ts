@@ -6,6 +6,7 @@ import { MOST_ANSWER_BYTES } from "../../../sql/api/listen-options.js";
 import type { Query } from "../../../sql/hrana/backend.js";
 import { NO_RESULT, type Outcome } from "../../../sql/queries/results.js";
 import { busy, SqlError } from "../../../sql/queries/sql-error.js";
+import { PATIENCE_MS } from "../../border/port-connection.js";
 import { headOf } from "../../engine/sql-text.js";
 import {
   hasCommit,
@@ -20,8 +21,6 @@ import type { Context } from "./context.js";
 import { runScript } from "./script.js";
 import { type Session, TemporaryObjectsLost } from "./session.js";
 
-/** The busy timeout of the package `sqlite3`. */
-const PATIENCE_MS = 1000;
 const LOOK_MS = 5;
 /** Sequelize repeats a statement only after these very words. */
 const LOCKED = "database is locked";
@@ -30,6 +29,8 @@ const LOCKED = "database is locked";
 export interface QueuedCall {
   readonly calledAt: number;
   isReadBehind(): boolean;
+  /** A client of the port may have its silent transaction on another replica. */
+  isSilentElsewhere?(): boolean;
 }
 
 /** It takes one call at a time. */
@@ -85,7 +86,8 @@ export class LastingConnection {
     let timer: unknown;
     const look = (): void => {
       const now = clock.now();
-      const dueAt = Math.max(call.calledAt, Math.min(context.silentSince, now)) + this.#patienceMs;
+      const silentSince = call.isSilentElsewhere?.() ? call.calledAt : context.silentSince;
+      const dueAt = Math.max(call.calledAt, Math.min(silentSince, now)) + this.#patienceMs;
       hasGivenWay = now >= dueAt && session.isAmongWriters && this.#isInterruptible && call.isReadBehind();
       if (hasGivenWay) session.abandon();
       else timer = clock.at(Math.max(dueAt, now + LOOK_MS), look);

@@ -11,8 +11,7 @@ const MAX_LISTED = 100;
 export interface Killable {
   /** The statement still has its values here. */
   describeWork(): Omit<Work, "id" | "ageMs">;
-  /** Resolves with false if it has ended by itself first. */
-  kill(): Promise<boolean>;
+  kill(): Promise<KillOutcome>;
 }
 
 interface WorkContext {
@@ -66,8 +65,7 @@ export class OpenWork {
   }
 
   async kill(id: string): Promise<KillOutcome> {
-    for (const [work, { number }] of this.#open)
-      if (this.#idOf(number) === id) return (await work.kill()) ? "killed" : "finished";
+    for (const [work, { number }] of this.#open) if (this.#idOf(number) === id) return work.kill();
     return "notFound";
   }
 

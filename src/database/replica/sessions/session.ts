@@ -4,6 +4,7 @@
 // Rule: once a transaction or temporary objects are lost behind the client's back, its statements fail.
 
 import { assert } from "../../../base/assert.js";
+import type { KillOutcome } from "../../../library/for-products/admin.js";
 import type { Query } from "../../../sql/hrana/backend.js";
 import type { Description } from "../../../sql/hrana/responses.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
@@ -98,9 +99,10 @@ export class Session implements Killable {
    */
   isAbandoned = false;
   /** The operators who have killed the running call wait here for its end. */
-  readonly #killers: ((isKilled: boolean) => void)[] = [];
+  readonly #killers: ((outcome: KillOutcome) => void)[] = [];
   /** The first statement of the latest call. */
   #sql = "";
+  #hasFurtherStatements = false;
   /** The running statement has joined the queue of writers. */
   isAmongWriters = false;
   /** The program's thread has tried the present call, which is a single read. */
@@ -228,12 +230,13 @@ export class Session implements Killable {
       state: this.#isRunning ? ofCall : "idle",
       isTransaction: !this.isAutocommit,
       hasLock,
-      sql: this.#sql,
+      sql: this.#hasFurtherStatements ? `${this.#sql} (and further statements)` : this.#sql,
     };
   }
 
   /** The connection goes on, once its client has ended the transaction too. */
-  async kill(): Promise<boolean> {
+  async kill(): Promise<KillOutcome> {
+    if (this.rebuild?.isCopyingBack) return "rebuilding";
     if (this.#isRunning)
       return new Promise((resolve) => {
         this.#killers.push(resolve);
@@ -241,7 +244,7 @@ export class Session implements Killable {
       });
     this.#abort(killedByOperator());
     this.#awaitNextCall();
-    return true;
+    return "killed";
   }
 
   /** Only between statements. Rolls back an open transaction. */
@@ -275,8 +278,9 @@ export class Session implements Killable {
     this.#noteSilence(Number.POSITIVE_INFINITY);
     this.#begunDuring = this.#context.exclusiveWork;
     this.#sql = queries[0]?.sql ?? "";
+    this.#hasFurtherStatements = queries.length > 1;
     openWork.add(this, startedAt);
-    let isInterrupted = false;
+    let ofKill: KillOutcome = "finished";
     try {
       if (this.isGone) throw clientHasGone();
       if (this.#transaction?.kind !== "failed" && !this.#onlySetsValue(queries)) this.#checkHome();
@@ -284,16 +288,19 @@ export class Session implements Killable {
       if (result === null) return result;
       observations.noteResult(queries, result);
       if (result.hasCommitted) writes.add(replica.clock.now() - startedAt);
-      isInterrupted = this.#isEndedByKill(result.failure?.code);
-      return isInterrupted ? { ...result, failure: failureOf(killedByOperator()) } : result;
+      if (!this.#isEndedByKill(result.failure?.code)) return result;
+      ofKill = result.hasCommitted ? "partlyCommitted" : "killed";
+      return { ...result, failure: failureOf(killedByOperator()) };
     } catch (thrown) {
       let error =
         thrown instanceof LockTimeout
           ? busy(thrown.message + (await lockHolds.explain()))
           : sqlErrorOf(thrown);
       if (error instanceof FatalTask) observations.noteFatal(queries, replica.clock.now() - startedAt);
-      isInterrupted = this.#isEndedByKill(error.code);
-      if (isInterrupted) error = killedByOperator();
+      if (this.#isEndedByKill(error.code)) {
+        ofKill = "killed";
+        error = killedByOperator();
+      }
       observations.noteError(error.code);
       this.#context.noteFailure(error);
       return error;
@@ -301,7 +308,7 @@ export class Session implements Killable {
       this.#isRunning = false;
       this.holdMemory(0);
       this.isAmongWriters = false;
-      if (this.#killers.length > 0) this.#finishKill(isInterrupted);
+      if (this.#killers.length > 0) this.#finishKill(ofKill);
       this.#awaitNextCall();
     }
   }
@@ -311,9 +318,9 @@ export class Session implements Killable {
     return this.#killers.length > 0 && (code === "SQLITE_INTERRUPT" || code === "SQLITE_BUSY");
   }
 
-  #finishKill(isInterrupted: boolean): void {
+  #finishKill(ofCall: KillOutcome): void {
     if (!this.isAutocommit) this.#abort(killedByOperator());
-    for (const tell of this.#killers.splice(0)) tell(isInterrupted || !this.isAutocommit);
+    for (const tell of this.#killers.splice(0)) tell(this.isAutocommit ? ofCall : "killed");
   }
 
   /** Gives up what the session does not need between two calls. */

@@ -47,6 +47,11 @@ export class TableRebuild {
    */
   isWatched = false;
 
+  /** The latest statement is a step of a rebuild whose original is gone, so that only the copy has its rows. */
+  get isCopyingBack(): boolean {
+    return this.isStep && this.#spares.size > 0;
+  }
+
   /** For a connection that may go on at another replica. It is null if nothing is watched. */
   save(): RebuildState | null {
     if (this.#created.length + this.#originals.size + this.#spares.size === 0) return null;

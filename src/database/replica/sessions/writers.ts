@@ -27,6 +27,8 @@ export class Writers extends WriterQueue<Task, Done> {
   readonly #context: Context;
   /** The group that has the turn. */
   #served: readonly Waiting[] = [];
+  /** The worker of the latest group. */
+  #thread: Thread | undefined;
 
   constructor(context: Context) {
     super(context.replica, context.gate);
@@ -50,8 +52,10 @@ export class Writers extends WriterQueue<Task, Done> {
     return this.queue[0]?.batch === null && !this.#context.gate.lock.isShareOver;
   }
 
+  /** While one task of the group runs, the others only wait for it. */
   isServing(client: Client): boolean {
-    return this.#served.some((waiting) => waiting.client === client);
+    const running = this.#thread?.runningClient ?? client;
+    return running === client && this.#served.some((waiting) => waiting.client === client);
   }
 
   protected async writeGroup(): Promise<void> {
@@ -66,6 +70,7 @@ export class Writers extends WriterQueue<Task, Done> {
     let results: readonly TaskResult[] = [];
     try {
       attempt = new WorkerAttempt(this.#context, null);
+      this.#thread = attempt.thread;
       const ran = await attempt.run(
         group.map(({ batch }) => batch),
         group.map(({ client }) => client),

@@ -79,6 +79,11 @@ export class Thread {
     return this.#ended === null;
   }
 
+  /** The client whose task the worker runs at this moment, if any. */
+  get runningClient(): TaskClient | undefined {
+    return this.#calls[0]?.clients[this.#signals.task];
+  }
+
   /** Rejects with an `SqlError`. */
   async run(request: Omit<Run, "now">, clients: readonly TaskClient[]): Promise<Ran> {
     const reply = await this.#call({ now: this.#context.sqlNow(), ...request }, clients);

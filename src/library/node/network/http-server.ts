@@ -1,7 +1,9 @@
 // Creates and closes the HTTP servers of the database's port and of the admin port.
+
 import { readFileSync } from "node:fs";
 import { createServer, type RequestListener, type Server } from "node:http";
 import { createServer as createSecureServer } from "node:https";
+import type { Socket } from "node:net";
 import { messageOf } from "../../../base/thrown.js";
 import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 
@@ -34,8 +36,18 @@ export function httpServerOf(
   }
 }
 
-export async function closeHttpServer(server: Server): Promise<void> {
-  const timer = setTimeout(() => server.closeAllConnections(), CLOSE_MS);
-  await new Promise((resolve) => server.close(resolve));
-  clearTimeout(timer);
+/** Call this before the server listens. `closeAllConnections` would miss a socket whose TLS handshake never ends. */
+export function closerOf(server: Server): () => Promise<void> {
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket) => {
+    sockets.add(socket);
+    socket.once("close", () => sockets.delete(socket));
+  });
+  return async () => {
+    const timer = setTimeout(() => {
+      for (const socket of sockets) socket.destroy();
+    }, CLOSE_MS);
+    await new Promise((resolve) => server.close(resolve));
+    clearTimeout(timer);
+  };
 }
