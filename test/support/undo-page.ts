@@ -17,7 +17,7 @@ export async function followUndo(
 ): Promise<void> {
   const folder = scratchFolder();
   writeFileSync(join(folder, "synod"), '#!/bin/sh\nexec "$NODE" "$PROGRAM" "$@"\n', { mode: 0o700 });
-  const port = await freePorts([1, 2, 3, 4, 11, 12, 13, 14]);
+  const port = await freePorts([1, 2, 3, 11, 12, 13]);
   const commands = edit(blocksOf("docs/undo.md", "sh", heading).join("")).replace(
     /:70([01])(\d|\$n)/g,
     (_, tens, n) => `:$((${port + 10 * Number(tens)} + ${n}))`,

@@ -6,6 +6,7 @@ import { ARCHIVE_MUTANTS } from "./archive-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { BORDER_MUTANTS } from "./border-mutants.js";
 import { CLIENT_MUTANTS } from "./client-mutants.js";
+import { COPY_BACK_MUTANTS } from "./copy-back-mutants.js";
 import { DATABASE_MUTANTS } from "./database-mutants.js";
 import { DEPLOY_MUTANTS } from "./deploy-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
@@ -70,5 +71,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...ADMIN_MUTANTS,
   ...SERVICE_MUTANTS,
   ...ARCHIVE_MUTANTS,
+  ...COPY_BACK_MUTANTS,
   ...ISOLATION_MUTANTS,
 ];

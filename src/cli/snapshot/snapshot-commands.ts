@@ -18,6 +18,7 @@ import { restoreBackup, restoredSumOf } from "../../server/backup/restore-backup
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
 import { integerFlag } from "../client/request-commands.js";
 import { type ClientFlags, print } from "../client/session.js";
+import { copyBackCommand } from "../copy-back/copy-back-command.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { renderTable } from "../format/text-table.js";
 import { directoryAt } from "../offline/directory-argument.js";
@@ -57,6 +58,7 @@ export function snapshot(): Command {
     .addCommand(extract())
     .addCommand(historyCommand())
     .addCommand(rewindCommand())
+    .addCommand(copyBackCommand())
     .hook("preAction", exitAtSignals);
 }
 

@@ -76,14 +76,19 @@ function stopSignal(): AbortSignal {
   return stop.signal;
 }
 
-async function withReplica(command: Command, text: string, stop: AbortSignal, use: Use): Promise<void> {
+export async function withReplica(
+  command: Command,
+  text: string,
+  stop: AbortSignal,
+  use: Use,
+): Promise<void> {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || url.href !== url.origin + url.pathname)
     throw new UsageError(
       "give the URL as http://host:port or https://host:port, and the token in SYNOD_TOKEN or --token-file",
     );
   const token = readToken(givenSettings(command).get("token-file")?.text);
-  const { cacert } = command.opts<Flags>();
+  const { cacert } = command.optsWithGlobals<Flags>();
   const connection = new Connection(httpTransport(url, token, cacert ? readFileSync(cacert) : undefined));
   // With a wrong URL or token, no statement is in doubt, and nobody types one in vain.
   const { error } = await connection.run([], stop);

@@ -41,7 +41,7 @@ export async function hasTable(read: Read, name: string): Promise<boolean> {
 }
 
 /** SQLite ignores the case of ASCII letters only. */
-function folded(name: string): string {
+export function folded(name: string): string {
   return name.replace(/[A-Z]+/g, (letters) => letters.toLowerCase());
 }
 

@@ -1,0 +1,225 @@
+// The rules of copying rows, one by one, and the schemas that the search does not draw.
+import assert from "node:assert/strict";
+import { after, test } from "node:test";
+import type { Transport } from "../../sql/shell/transport.js";
+import type { Report } from "../report.js";
+import { TestDatabases } from "./databases-for-tests.js";
+
+const databases = new TestDatabases();
+const { live } = databases;
+after(() => databases.close());
+
+const SHOP = `CREATE TABLE orders (id INTEGER PRIMARY KEY AUTOINCREMENT, who);
+  CREATE TABLE items (id INTEGER PRIMARY KEY, of REFERENCES orders ON DELETE CASCADE);
+  INSERT INTO orders VALUES (1, 'ada'), (2, 'bob'); INSERT INTO items VALUES (1, 1), (2, 2);`;
+const LOG = `CREATE TABLE log (what UNIQUE);
+  CREATE TRIGGER one AFTER INSERT ON orders BEGIN INSERT OR IGNORE INTO log VALUES (1); END;
+  CREATE TRIGGER two AFTER INSERT ON Orders BEGIN INSERT OR IGNORE INTO log VALUES (2); END;`;
+const ORDERS = { tables: ["orders"] };
+const OVERWRITE = { tables: ["t"], overwrite: true };
+
+async function given(backup: string, since: string): Promise<void> {
+  await databases.reset(backup);
+  await live.run(since);
+}
+
+function all(table: string): Promise<string> {
+  return live.text(`SELECT * FROM ${table} NOT INDEXED`);
+}
+
+function verdictsIn({ groups }: Report): string[] {
+  return groups.map(({ place, verdict, listed }) => `${place} ${verdict} ${listed}`);
+}
+
+test("copy-back adopts children: those of a reused id are withheld, unless ids are trusted", async () => {
+  await given(SHOP, "DELETE FROM orders; INSERT INTO orders VALUES (1, 'eve')");
+  assert.deepEqual(verdictsIn(await databases.copy(ORDERS)), [
+    "orders insert id = 2",
+    "orders differs id = 1",
+    "items insert id = 2",
+    "items withheld id = 1",
+  ]);
+  await databases.copy({ tables: ["items"] });
+  assert.equal(await all("items"), "2,2");
+  await databases.copy({ tables: ["items"], trustIds: true });
+  assert.deepEqual([await all("orders"), await all("items")], ["1,eve 2,bob", "1,1 2,2"]);
+});
+
+test("copy-back checks once: a parent whose id is reused just before the lock gets no children", async () => {
+  await given(SHOP, "DELETE FROM items");
+  await databases.copy(
+    { tables: ["items"] },
+    databases.racing(() => live.run("REPLACE INTO orders VALUES (1, 'eve')")),
+  );
+  assert.equal(await all("items"), "2,2");
+});
+
+test("copy-back overwrites children: only selected rows are replaced", async () => {
+  await given(SHOP, "DELETE FROM orders WHERE id = 2; INSERT INTO items VALUES (2, 1)");
+  await databases.copy({ ...ORDERS, overwrite: true });
+  assert.deepEqual([await all("orders"), await all("items")], ["1,ada 2,bob", "1,1 2,1"]);
+});
+
+test("copy-back replaces: a collision that was not foreseen deletes nothing", async () => {
+  await given(
+    "CREATE TABLE t (id INTEGER PRIMARY KEY); INSERT INTO t VALUES (1)",
+    "DROP TABLE t; CREATE TABLE t (id INTEGER PRIMARY KEY, u DEFAULT 0 UNIQUE ON CONFLICT REPLACE); " +
+      "INSERT INTO t VALUES (2, 0)",
+  );
+  await assert.rejects(databases.copy({ tables: ["t"] }), /UNIQUE.*--where. Nothing was changed/);
+  assert.equal(await all("t"), "2,0");
+});
+
+test("copy-back fires triggers: they fire only on request, and keep their order", async () => {
+  await given(SHOP + LOG, "DELETE FROM orders");
+  assert.match((await databases.copy(ORDERS)).notes.join(), /do not fire.*: one, two/);
+  assert.equal(await all("log"), "");
+  await live.run("DELETE FROM orders");
+  await databases.copy({ ...ORDERS, triggers: true });
+  assert.equal(
+    await all("log"),
+    await databases.backup.text("INSERT INTO orders DEFAULT VALUES; SELECT * FROM log NOT INDEXED"),
+  );
+});
+
+test("copy-back outlives its stream: on a new one, no trigger is dropped", async () => {
+  await given(SHOP + LOG, "DELETE FROM orders");
+  const forgetful: Transport = async (body, ...rest) => {
+    if (!body.includes("DROP TRIGGER")) return live.transport(body, ...rest);
+    await live.transport(JSON.stringify({ ...JSON.parse(body), requests: [{ type: "close" }] }), ...rest);
+    return live.transport(JSON.stringify({ ...JSON.parse(body), baton: null }), ...rest);
+  };
+  await assert.rejects(databases.copy(ORDERS, forgetful), /Nothing was changed/);
+  assert.equal(await live.text("SELECT name FROM sqlite_schema WHERE type = 'trigger'"), "one two");
+});
+
+test("a lost request rolls everything back, and a commit without an answer is reported as unknown", async () => {
+  await given(SHOP + LOG, "DELETE FROM orders");
+  const losingRequest: Transport = (body, ...rest) =>
+    body.includes("CREATE TRIGGER") ? Promise.reject(new Error("reset")) : live.transport(body, ...rest);
+  const losingAnswer: Transport = async (body, ...rest) => {
+    const answer = await live.transport(body, ...rest);
+    if (body.includes('"COMMIT"')) throw new Error("reset");
+    return answer;
+  };
+  await assert.rejects(databases.copy(ORDERS, losingRequest), /Nothing was changed/);
+  assert.equal(await all("orders"), "");
+  await assert.rejects(databases.copy(ORDERS, losingAnswer), /all rows were written or none/);
+  assert.equal(await all("items"), "1,1 2,2");
+});
+
+test("a schema that changes before the lock stops the copy", async () => {
+  await given(SHOP, "DELETE FROM orders");
+  await assert.rejects(
+    databases.copy(
+      ORDERS,
+      databases.racing(() => live.run(LOG)),
+    ),
+    /schema has changed/,
+  );
+  assert.equal(await all("orders"), "");
+});
+
+test("dropped tables come back with their counters, and a child needs its parent", async () => {
+  await given(`${SHOP} DELETE FROM orders WHERE id = 2`, "DROP TABLE items; DROP TABLE orders");
+  await assert.rejects(databases.copy({ tables: ["items"] }), /refers to orders, which does not exist/);
+  assert.match(
+    (await databases.copy({ ...ORDERS, apply: false })).notes.join(),
+    /--table items brings it back/,
+  );
+  await databases.copy({ tables: ["ITEMS", "orders"] });
+  assert.deepEqual([await all("items"), await all("sqlite_sequence")], ["1,1", "orders,2"]);
+});
+
+test("unique values that have moved along are put back, and swapped ones are refused", async () => {
+  await given(
+    "CREATE TABLE t (id INTEGER PRIMARY KEY, u UNIQUE ON CONFLICT REPLACE); " +
+      "INSERT INTO t VALUES (1, 1), (2, 2), (3, 3)",
+    "UPDATE t SET u = u - 1",
+  );
+  await databases.copy(OVERWRITE);
+  assert.equal(await all("t"), "1,1 2,2 3,3");
+  await live.run("UPDATE t SET u = -u; UPDATE t SET u = u + 4");
+  await assert.rejects(databases.copy(OVERWRITE), /2 rows of t cannot be overwritten/);
+  assert.equal(await all("t"), "1,3 2,2 3,1");
+});
+
+test("copy-back cascades updates: a value that live rows refer to stays, unless they are overwritten too", async () => {
+  await given(
+    `CREATE TABLE t (id INTEGER PRIMARY KEY, u UNIQUE); INSERT INTO t VALUES (1, 'a'), (2, 'b');
+    CREATE TABLE c (id INTEGER PRIMARY KEY, u REFERENCES t (u) ON UPDATE CASCADE); INSERT INTO c VALUES (1, 'a')`,
+    "UPDATE t SET u = upper(u); INSERT INTO c VALUES (2, 'B')",
+  );
+  await databases.copy({ ...OVERWRITE, tables: ["t", "c"] });
+  assert.deepEqual([await all("t"), await all("c")], ["1,a 2,B", "1,a 2,B"]);
+});
+
+test("ON UPDATE cannot spoil a row that was just overwritten", async () => {
+  await given(
+    `CREATE TABLE t (id INTEGER PRIMARY KEY, u UNIQUE, boss REFERENCES t (u) ON UPDATE CASCADE);
+    INSERT INTO t VALUES (1, 1, 3), (2, 2, NULL), (3, 3, NULL)`,
+    "UPDATE t SET boss = NULL; UPDATE t SET u = 4 WHERE id = 3; UPDATE t SET u = 3 WHERE id = 2",
+  );
+  await assert.rejects(databases.copy(OVERWRITE), /overwrite their parents first/);
+  await databases.copy({ ...OVERWRITE, where: "id > 1" });
+  await databases.copy(OVERWRITE);
+  assert.equal(await all("t"), "1,1,3 2,2, 3,3,");
+});
+
+test("unique columns serve as a key, a key with NULL does not, and nothing is overwritten without one", async () => {
+  await given("CREATE TABLE t (u NOT NULL UNIQUE, v); INSERT INTO t VALUES (1, 1)", "UPDATE t SET v = 2");
+  await databases.copy(OVERWRITE);
+  assert.equal(await all("t"), "1,1");
+  await given(
+    "CREATE TABLE t (id TEXT PRIMARY KEY, v); INSERT INTO t VALUES (NULL, 1), (NULL, 2)",
+    "DELETE FROM t WHERE v = 1",
+  );
+  await assert.rejects(databases.copy(OVERWRITE), /no usable key/);
+  await databases.copy({ tables: ["t"] });
+  assert.equal(await all("t"), ",1 ,2");
+});
+
+test("columns may have the names that the command's own SQL uses", async () => {
+  const columns = `image, scan, count, times, found, number, finding, copy, key0, old, live, value, rowid`;
+  await given(
+    `CREATE TABLE old (${columns}); INSERT INTO old (image) VALUES (1), (2), (2);
+    CREATE TABLE selected (${columns}, PRIMARY KEY (number)) WITHOUT ROWID; INSERT INTO selected (number) VALUES (7)`,
+    "DELETE FROM old WHERE oid = 3; DELETE FROM selected",
+  );
+  await databases.copy({ tables: ["old", "selected"] });
+  assert.equal(await live.text("SELECT old.image, selected.number FROM old, selected"), "1,7 2,7 2,7");
+});
+
+test("full-text indexes are mended as the notes say", async () => {
+  await given(
+    `CREATE TABLE t (id TEXT PRIMARY KEY, body); CREATE VIRTUAL TABLE own USING fts5(body);
+    CREATE VIRTUAL TABLE "ex ternal" USING fts5(body, content = t);
+    CREATE TRIGGER a AFTER INSERT ON t BEGIN INSERT INTO own (rowid, body) VALUES (new.rowid, new.body); END;
+    INSERT INTO t VALUES ('x', 'red'), ('y', 'blue')`,
+    "DELETE FROM t WHERE id = 'x'; DELETE FROM own WHERE rowid = 1",
+  );
+  const notes = (await databases.copy({ tables: ["t"] })).notes.join("\n");
+  await live.run(/INSERT .*/.exec(notes)![0]);
+  await databases.copy({ tables: [/--table (.*)/.exec(notes)![1]!] });
+  for (const index of ["own", '"ex ternal"'])
+    assert.equal(await live.text(`SELECT id FROM t WHERE rowid IN (SELECT rowid FROM ${index}('red'))`), "x");
+  await assert.rejects(databases.copy({ tables: ["ex ternal"] }), /name the table that has its data/);
+});
+
+test("a table without a key is counted across scans, and large rows fit", async () => {
+  await given(
+    `CREATE TABLE t (v); WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 12000)
+    INSERT INTO t SELECT iif(i % 3000, i % 7, zeroblob(700000)) FROM n`,
+    "DELETE FROM t WHERE rowid % 10 = 0",
+  );
+  await databases.copy({ tables: ["t"] });
+  const counts = "SELECT length(v), count(*) FROM t GROUP BY v";
+  assert.equal(await live.text(counts), await databases.backup.text(counts));
+});
+
+test("a plan that cannot work says why", async () => {
+  await given(SHOP, "DELETE FROM orders; ALTER TABLE items ADD price NOT NULL");
+  await assert.rejects(databases.copy({ tables: ["order"] }), /no table order; it has orders, items/);
+  await assert.rejects(databases.copy({ ...ORDERS, where: "whom = 1" }), /--where .* no such column: whom/);
+  await assert.rejects(databases.copy({ ...ORDERS, apply: false }), /items.price needs a value/);
+});

@@ -1,0 +1,89 @@
+// Copies rows from a backup into a live database. It stages and compares them without the write lock. With the lock,
+// it checks them again, which can only take rows out of the plan, and writes the rest in one transaction.
+import { CommandFailed } from "../../failures.js";
+import { ShellError } from "../../sql/shell/answers.js";
+import type { Connection } from "../../sql/shell/connection.js";
+import { type Group, hasChanges, type Report } from "../report.js";
+import { Catalog } from "./catalog.js";
+import { Comparison, type Staged } from "./comparison.js";
+import { notesOf } from "./notes.js";
+import { Obstacles } from "./obstacles.js";
+import type { RowOptions } from "./options.js";
+import { checkPlan, type Plan } from "./plan.js";
+import { Session } from "./session.js";
+import { readSchema, schemaVersionOf } from "./tables.js";
+import { creationsOf, writeRows } from "./writing.js";
+
+/** Each round reads all staged rows, while other writers wait. */
+const MAX_LOCKED_ROUNDS = 20;
+
+/** Rejects with `CommandFailed`, whose message may have text from the database. */
+export async function copyRows(from: Connection, to: Connection, options: RowOptions): Promise<Report> {
+  try {
+    return await Session.during(from, (backup) => Session.during(to, (live) => copy(backup, live, options)));
+  } catch (error) {
+    throw explained(error, options);
+  }
+}
+
+async function copy(backup: Session, live: Session, options: RowOptions): Promise<Report> {
+  const plan = await makePlan(backup, live, options);
+  checkPlan(plan);
+  const report = reportOf(plan);
+  if (!options.apply || !hasChanges(report)) return report;
+  const creations = await creationsOf(plan, backup);
+  options.onProgress({ text: "taking the write lock, and checking again" });
+  const applied = await live.transaction(async () => {
+    const checked = await checkedAgain(live, plan);
+    await live.run(creations);
+    await writeRows(live, checked);
+    options.onProgress({ text: "committing" });
+    return checked;
+  });
+  return reportOf(applied);
+}
+
+async function makePlan(backup: Session, live: Session, options: RowOptions): Promise<Plan> {
+  const catalog = new Catalog(await readSchema(backup), await readSchema(live), options.tables);
+  const staged = await new Comparison(backup, live, catalog, options).run();
+  const obstacles = new Obstacles(catalog, staged, options);
+  options.onProgress({ text: "checking constraints" });
+  await obstacles.excludeBlocked();
+  return { options, catalog, staged, obstacles, groups: await groupsOf(staged, options) };
+}
+
+async function checkedAgain(live: Session, plan: Plan): Promise<Plan> {
+  const { catalog, staged, obstacles, options } = plan;
+  if ((await schemaVersionOf(live)) !== catalog.live.version)
+    throw new CommandFailed("the schema has changed since the comparison: run the command again");
+  let excluded = 0;
+  for (const staging of staged.values()) excluded += await staging.markChanged();
+  excluded += await obstacles.excludeBlocked(MAX_LOCKED_ROUNDS);
+  return excluded === 0 ? plan : { ...plan, groups: await groupsOf(staged, options) };
+}
+
+async function groupsOf(staged: Staged, { list }: RowOptions): Promise<Group[]> {
+  const groups: Group[] = [];
+  for (const staging of staged.values()) groups.push(...(await staging.groups(list)));
+  return groups;
+}
+
+function reportOf(plan: Plan): Report {
+  const createdTables = plan.catalog.dropped.map(({ name }) => name);
+  return { unit: "row", groups: plan.groups, createdTables, notes: notesOf(plan) };
+}
+
+function explained(error: unknown, { apply }: RowOptions): unknown {
+  if (!(error instanceof ShellError || error instanceof CommandFailed)) return error;
+  const code = error instanceof ShellError ? error.code : undefined;
+  if (code === "OUTCOME_UNKNOWN")
+    return new CommandFailed(
+      apply
+        ? "the database gave no answer, so either all rows were written or none: run the command again, which is safe"
+        : "the database gave no answer: run the command again",
+    );
+  const advice = code?.startsWith("SQLITE_CONSTRAINT")
+    ? "; leave out the rows that the live schema refuses, with --where"
+    : "";
+  return new CommandFailed(`${error.message}${advice}. Nothing was changed`);
+}

@@ -1,0 +1,62 @@
+// The result of a comparison, and what follows from it for each table.
+import { CommandFailed } from "../../failures.js";
+import { countOf, type Group, type Verdict } from "../report.js";
+import type { Catalog } from "./catalog.js";
+import type { Staged } from "./comparison.js";
+import type { Obstacles } from "./obstacles.js";
+import type { RowOptions } from "./options.js";
+import { named, type Table } from "./tables.js";
+
+export interface Plan {
+  readonly options: RowOptions;
+  readonly catalog: Catalog;
+  readonly staged: Staged;
+  readonly obstacles: Obstacles;
+  readonly groups: readonly Group[];
+}
+
+export function rowsIn({ groups }: Plan, table: Table, ...verdicts: Verdict[]): number {
+  return countOf(
+    groups.filter(({ place }) => place === table.name),
+    ...verdicts,
+  );
+}
+
+/** Parents come first, as far as cycles allow: while a foreign key is violated, each new row causes a search. */
+export function writtenTables(plan: Plan): Table[] {
+  const unvisited = new Set(
+    [...plan.staged.keys()].filter((table) => rowsIn(plan, table, "insert", "overwrite") > 0),
+  );
+  const visit = (table: Table): Table[] => {
+    if (!unvisited.delete(table)) return [];
+    return [
+      ...plan.catalog.foreignKeys.flatMap(({ child, parent }) => (child === table ? visit(parent) : [])),
+      table,
+    ];
+  };
+  return [...unvisited].flatMap(visit);
+}
+
+/** Throws if the schema is certain to refuse the plan, or if it would not do what was asked. */
+export function checkPlan(plan: Plan): void {
+  const { live, chosen, dropped } = plan.catalog;
+  for (const [table, { match }] of plan.staged) {
+    if (rowsIn(plan, table, "insert") === 0) continue;
+    if (plan.options.overwrite && match.key === null && !match.isDropped && chosen.includes(table))
+      throw new CommandFailed(
+        `${table.name} has no usable key, so its rows cannot be overwritten: ` +
+          "delete the wrong ones yourself, and copy it without --overwrite",
+      );
+    const required = table.columns.find((column) => column.isRequired && !match.shared.includes(column));
+    if (required !== undefined)
+      throw new CommandFailed(
+        `${table.name}.${required.name} needs a value, but is not in the backup: ` +
+          "get an SQLite file with synod snapshot extract, migrate it, and copy back from that",
+      );
+    const dangling = table.references.find(({ parent }) => !named([...live.tables, ...dropped], parent));
+    if (dangling !== undefined)
+      throw new CommandFailed(
+        `${table.name} refers to ${dangling.parent}, which does not exist: name that table too, with another --table`,
+      );
+  }
+}

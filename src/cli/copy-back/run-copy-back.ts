@@ -1,0 +1,83 @@
+// Opens the backup and the cluster for `snapshot copy-back`, and prints the report.
+import type { Command } from "commander";
+import { withTemporaryFile } from "../../library/node/backup/local-files.js";
+import { type ClientFlags, withConnection } from "../client/session.js";
+import { type Stage, StageLine } from "../client/stage-line.js";
+import { CommandFailed, UsageError } from "../failures.js";
+import { mended, withSource } from "../snapshot/backup-source.js";
+import { printableLine } from "../sql/printable.js";
+import { openRestored } from "../sql/restore.js";
+import { ShellError } from "../sql/shell/answers.js";
+import { Connection } from "../sql/shell/connection.js";
+import { withReplica } from "../sql/shell/run-shell.js";
+import { localTransport } from "../sql/shell/transport.js";
+import { copyKeys, type KeyOptions } from "./keys/copy-keys.js";
+import { type Report, reportText } from "./report.js";
+import { copyRows } from "./rows/copy-rows.js";
+import type { RowOptions } from "./rows/options.js";
+
+interface Flags extends ClientFlags, Omit<RowOptions & KeyOptions, "tables" | "prefix" | "onProgress"> {
+  readonly to?: string;
+  readonly table?: readonly string[];
+  readonly prefix?: string;
+}
+
+/** Short work shows no progress. */
+const QUIET_MS = 2000;
+
+export async function runCopyBack(command: Command, backup: string): Promise<void> {
+  const flags = command.optsWithGlobals<Flags>();
+  const { to, table: tables, prefix } = flags;
+  const line = new StageLine(process.stderr);
+  const startedAt = performance.now();
+  const onProgress = (stage: Stage): void => {
+    if (performance.now() - startedAt > QUIET_MS) line.show({ ...stage, text: printableLine(stage.text) });
+  };
+  const print = (report: Report): void => {
+    line.end();
+    console.log(reportText(report, flags.apply === true));
+  };
+  try {
+    if (prefix !== undefined) {
+      await withConnection(flags, (cluster) =>
+        mended(backup, () =>
+          withSource(command, backup, (file) =>
+            copyKeys(file, cluster, { ...flags, prefix, onProgress }).then(print),
+          ),
+        ),
+      );
+    } else if (to !== undefined && tables !== undefined) {
+      if (!/^https?:\/\//i.test(to))
+        throw new UsageError(
+          "--to must be a URL that begins with http:// or https://. A program gets one with database.listen()",
+        );
+      await withReplica(command, to, new AbortController().signal, (live) =>
+        withRestored(command, backup, (old) =>
+          copyRows(old, live, { ...flags, tables, onProgress }).then(print),
+        ),
+      );
+    } else
+      throw new UsageError(
+        "say what to copy: --to and --table for a database, or --prefix for the etcd server",
+      );
+  } catch (error) {
+    line.end();
+    if (error instanceof ShellError)
+      throw new CommandFailed(`cannot open a database at --to: ${printableLine(error.message)}`);
+    throw error instanceof CommandFailed
+      ? new CommandFailed(printableLine(error.message), error.status)
+      : error;
+  }
+}
+
+/** `use` gets a temporary copy, so nothing can change the backup. */
+function withRestored(
+  command: Command,
+  backup: string,
+  use: (copy: Connection) => Promise<void>,
+): Promise<void> {
+  return withTemporaryFile(async (dataDir) => {
+    const database = await openRestored(command, backup, dataDir);
+    await use(new Connection(localTransport(database.fetch))).finally(() => database.close());
+  });
+}
