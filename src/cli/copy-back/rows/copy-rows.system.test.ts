@@ -131,6 +131,19 @@ test("dropped tables come back with their counters, and a child needs its parent
   assert.deepEqual([await all("items"), await all("sqlite_sequence")], ["1,1", "orders,2"]);
 });
 
+test("orphans get their parents back, but no new orphan is committed", async () => {
+  await given(
+    `CREATE TABLE t (id INTEGER PRIMARY KEY, boss REFERENCES t); INSERT INTO t VALUES (1, 2), (2, NULL);
+    CREATE TABLE c (of REFERENCES t); INSERT INTO c VALUES (1), (1), (2), (2)`,
+    "PRAGMA foreign_keys = OFF; DROP TABLE t",
+  );
+  await databases.copy({ tables: ["t"] });
+  assert.equal(await all("t"), "1,2 2,");
+  await live.run("DELETE FROM c; ALTER TABLE c ADD other DEFAULT 9 REFERENCES t");
+  await assert.rejects(databases.copy({ tables: ["c"] }), /FOREIGN KEY/);
+  assert.equal(await all("c"), "");
+});
+
 test("unique values that have moved along are put back, and swapped ones are refused", async () => {
   await given(
     "CREATE TABLE t (id INTEGER PRIMARY KEY, u UNIQUE ON CONFLICT REPLACE); " +
@@ -150,6 +163,8 @@ test("copy-back cascades updates: a value that live rows refer to stays, unless 
     CREATE TABLE c (id INTEGER PRIMARY KEY, u REFERENCES t (u) ON UPDATE CASCADE); INSERT INTO c VALUES (1, 'a')`,
     "UPDATE t SET u = upper(u); INSERT INTO c VALUES (2, 'B')",
   );
+  await databases.copy(OVERWRITE);
+  assert.equal(await all("c"), "1,A 2,B");
   await databases.copy({ ...OVERWRITE, tables: ["t", "c"] });
   assert.deepEqual([await all("t"), await all("c")], ["1,a 2,B", "1,a 2,B"]);
 });

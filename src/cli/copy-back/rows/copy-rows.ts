@@ -12,7 +12,7 @@ import type { RowOptions } from "./options.js";
 import { checkPlan, type Plan } from "./plan.js";
 import { Session } from "./session.js";
 import { readSchema, schemaVersionOf } from "./tables.js";
-import { creationsOf, writeRows } from "./writing.js";
+import { commit, creationsOf, writeRows } from "./writing.js";
 
 /** Each round reads all staged rows, while other writers wait. */
 const MAX_LOCKED_ROUNDS = 20;
@@ -33,14 +33,13 @@ async function copy(backup: Session, live: Session, options: RowOptions): Promis
   if (!options.apply || !hasChanges(report)) return report;
   const creations = await creationsOf(plan, backup);
   options.onProgress({ text: "taking the write lock, and checking again" });
-  const applied = await live.transaction(async () => {
-    const checked = await checkedAgain(live, plan);
-    await live.run(creations);
-    await writeRows(live, checked);
-    options.onProgress({ text: "committing" });
-    return checked;
-  });
-  return reportOf(applied);
+  await live.begin();
+  const checked = await checkedAgain(live, plan);
+  await live.run(creations);
+  await writeRows(live, checked);
+  options.onProgress({ text: "committing" });
+  await commit(live, checked);
+  return reportOf(checked);
 }
 
 async function makePlan(backup: Session, live: Session, options: RowOptions): Promise<Plan> {

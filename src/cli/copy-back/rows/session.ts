@@ -44,11 +44,13 @@ export class Session {
     return (await this.run([sql]))[0]!.rows as Row[];
   }
 
-  async transaction<T>(work: () => Promise<T>): Promise<T> {
+  async begin(): Promise<void> {
     await this.#send([{ sql: "BEGIN IMMEDIATE" }]);
-    const result = await work();
+  }
+
+  /** If a foreign key refuses it, the transaction stays open. */
+  async commit(): Promise<void> {
     await this.#send([{ sql: "COMMIT" }]);
-    return result;
   }
 
   async #send(statements: readonly Statement[]): Promise<readonly Rows[]> {

@@ -3,6 +3,7 @@
 import { quoted } from "../../../sql/text/quoted.js";
 import { CommandFailed } from "../../failures.js";
 import { counted } from "../../format/counted.js";
+import { ShellError } from "../../sql/shell/answers.js";
 import { literal } from "../../sql/shell/literals.js";
 import { hasConflictClause } from "./definitions.js";
 import { haveSameKey, imageOf, inMain, valuesOf } from "./expressions.js";
@@ -48,6 +49,27 @@ export async function writeRows(live: Session, plan: Plan): Promise<void> {
       throw new CommandFailed(`a trigger has kept rows out of ${table.name}: leave out --triggers`);
   }
   await live.run(silenced.map(({ sql }) => sql));
+}
+
+/**
+ * SQLite only counts violations of foreign keys, and refuses any count but zero. Rows that were orphans before and now
+ * have a parent can make it negative. So after a refusal, the tables that could have new orphans are searched for any.
+ */
+export async function commit(live: Session, plan: Plan): Promise<void> {
+  try {
+    await live.commit();
+  } catch (error) {
+    const isOfForeignKey = error instanceof ShellError && error.code === "SQLITE_CONSTRAINT_FOREIGNKEY";
+    if (!isOfForeignKey || plan.options.triggers) throw error;
+    const referrers = plan.catalog.foreignKeys.filter(({ parent }) => rowsIn(plan, parent, "overwrite") > 0);
+    for (const { name } of new Set([...writtenTables(plan), ...referrers.map(({ child }) => child)])) {
+      const orphans = await live.rows(`SELECT 1 FROM pragma_foreign_key_check(${literal(name)}) LIMIT 1`);
+      if (orphans.length > 0) throw new ShellError(`${error.message} in ${name}`, error.code);
+    }
+    // This resets the count.
+    await live.run(["PRAGMA defer_foreign_keys = OFF"]);
+    await live.commit();
+  }
 }
 
 /** Overrides the schema's REPLACE or IGNORE. It would also override those in triggers, so it is not always given. */
