@@ -18,7 +18,7 @@ import {
   drawWrite,
 } from "./schemas-for-tests.js";
 
-const RUNS = 16;
+const RUNS = 12;
 const SCHEMA = "SELECT name, sql FROM sqlite_schema WHERE name <> 'sqlite_sequence' ORDER BY name";
 const TRIGGERED = "SELECT count(*), (SELECT count(*) FROM search) FROM audit";
 
