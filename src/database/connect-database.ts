@@ -15,9 +15,9 @@ import { sqlite3Of } from "./program/sqlite3/module.js";
 import { checkWatch } from "./program/watch-options.js";
 
 /**
- * A client for `synod sql serve`, or for replicas that `listen`. It connects with its first call, stays with one replica,
- * and moves to another when that fails or hangs. A call that may have committed is never repeated, but fails with
- * `OUTCOME_UNKNOWN`. Throws a `TypeError` if an option is invalid.
+ * A client for `synod sql serve`, or for replicas that `listen`. It connects with its first call, stays with one
+ * replica, and moves to another when that fails or hangs. A call that may have committed is never repeated, but fails
+ * with `OUTCOME_UNKNOWN`. Throws a `TypeError` if an option is invalid.
  */
 export function connectDatabase(options: ConnectOptions): ConnectedDatabase {
   checkKnown("connectDatabase", options, ["urls", "authToken", "ca", "failoverTimeoutMs"]);

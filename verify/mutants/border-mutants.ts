@@ -104,8 +104,8 @@ export const BORDER_MUTANTS: readonly Mutant[] = [
     name: "B3 temporary",
     what: "a quick read ignores the temporary tables of its connection",
     file: "src/database/replica/sessions/session.ts",
-    find: "isUnbound = this.isAutocommit && this.#home === null",
-    replace: "isUnbound = this.isAutocommit",
+    find: "return this.isAutocommit && this.#home === null",
+    replace: "return this.isAutocommit",
     caughtBy: { tests: "src/database/border-rules.test.ts" },
   },
   {

@@ -202,7 +202,7 @@ const SQL_BUGS: readonly Mutant[] = [
     name: "lasting rollback refused",
     what: "the ROLLBACK after a failed commit fails, and an ORM loses count",
     file: "src/database/replica/sessions/lasting-connection.ts",
-    find: "this.#expectsRollback = true;",
+    find: "this.expectsRollback = true;",
     replace: "",
     caughtBy: { search: "database", check: "keepsCount" },
   },

@@ -12,8 +12,8 @@ const AS_IS = "as-is";
 const RULE = `a token of at least ${LEAST_TOKEN_LENGTH} ASCII characters without spaces, as from "openssl rand -hex 16"`;
 
 /**
- * One on each line, perhaps followed by "read-only". Any visible character can be a part of a token, so only white space
- * separates, and a comment begins with a `#` that stands alone.
+ * One on each line, perhaps followed by "read-only". Any visible character can be a part of a token, so only white
+ * space separates, and a comment begins with a `#` that stands alone.
  */
 export function parseTokens(text: string, source: string): PortToken[] {
   const tokens = new Map<string, boolean>();
@@ -41,7 +41,9 @@ export function parseTokens(text: string, source: string): PortToken[] {
   return Array.from(tokens, ([token, isReadOnly]) => ({ token, isReadOnly }));
 }
 
-/** A file takes precedence over the variable. Without either, there are none. Throws `UsageError`, or the file's error. */
+/**
+ * A file takes precedence over the variable. Without either, there are none. Throws `UsageError`, or the file's error.
+ */
 export function tokensIn(file: string | undefined, variable: string): PortToken[] {
   const text = file === undefined ? process.env[variable] : readFileSync(file, "utf8");
   return text === undefined ? [] : parseTokens(text, file ?? variable);

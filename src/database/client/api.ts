@@ -3,7 +3,9 @@ import type { ReplicatedDatabase } from "../program/api.js";
 
 /** The options of `connectDatabase`. */
 export interface ConnectOptions {
-  /** The port of each replica, such as `https://db-1:8080`; or one load balancer, if the replicas advertise their URLs. */
+  /**
+   * The port of each replica, such as `https://db-1:8080`; or one load balancer, if the replicas advertise their URLs.
+   */
   readonly urls: readonly string[];
   /** A token of that port. A function is asked for each call and transaction, so the token can change. Required. */
   readonly authToken: string | (() => string) | undefined;

@@ -1,5 +1,5 @@
-// Takes each pipeline to a replica. Rules: a pipeline is sent again only if it is certain to have committed nothing, and
-// otherwise fails with `OUTCOME_UNKNOWN`; and a stream that one replica keeps is over after its first miss.
+// Takes each pipeline to a replica. Rules: a pipeline is sent again only if it is certain to have committed nothing,
+// and otherwise fails with `OUTCOME_UNKNOWN`; and a stream that one replica keeps is over after its first miss.
 import type { CancelSignal } from "../../base/cancel.js";
 import { inTime, sleep } from "../../base/wait.js";
 import { OutcomeUnknown } from "../../library/for-products/errors.js";

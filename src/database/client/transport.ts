@@ -20,7 +20,9 @@ export interface Reply {
 export interface Transport {
   readonly clock: Timers;
   randomHex(bytes: number): string;
-  /** Rejects with `NotSent` if the request cannot have arrived. An abort also ends the reply's pieces, with an error. */
+  /**
+   * Rejects with `NotSent` if the request cannot have arrived. An abort also ends the reply's pieces, with an error.
+   */
   send(exchange: Exchange): Promise<Reply>;
   /** Ends all exchanges. */
   close(): void;

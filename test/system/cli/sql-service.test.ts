@@ -106,7 +106,7 @@ test("no call fails in a rolling restart or a change of the token, and no write 
     (await overviewAt(cluster.urls[0]!)).members.flatMap(({ report }) => report?.alarms).join();
   cluster.setTokens();
   await until(async () => (await alarms()).includes("token file"), undefined, { everyMs: 200 });
-  cluster.setTokens(token, `${NEW_TOKEN} read-write # the new one`);
+  cluster.setTokens(token, `${NEW_TOKEN} as-is # the new one`);
   await untilAllAnswer(200, NEW_TOKEN);
   token = NEW_TOKEN;
   await untilAllHaveWritten();

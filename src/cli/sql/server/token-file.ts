@@ -17,7 +17,9 @@ export interface TokenFile {
   setAlarm(alarm: string, isRaised: boolean): void;
 }
 
-/** Runs until the process exits. A change counts once two reads agree, so a file that is being written removes no token. */
+/**
+ * Runs until the process exits. A change counts once two reads agree, so a file that is being written removes no token.
+ */
 export async function followTokenFile(file: TokenFile): Promise<never> {
   let { tokens } = file;
   let alarm: string | null = null;
