@@ -13,7 +13,7 @@ an open transaction. A URL needs the token, in SYNOD_TOKEN or in --token-file. B
 ${DOT_COMMANDS_HELP}`;
 
 const SERVE_HELP = `
-Clients need the token, which is in SYNOD_TOKEN or in --token-file. Without --discover, the database has one replica.
+Clients need one of the tokens in SYNOD_TOKEN or in --token-file. Without --discover, the database has one replica.
 Every option can also be set with an environment variable (SYNOD_DATA_DIR for --data-dir). SIGTERM and SIGINT let
 open transactions finish, and hand over leadership. See docs/sql-server.md.`;
 

@@ -15,12 +15,13 @@ test("a list has comments and read-only tokens, and a mistake never gives more r
     { token: A, isReadOnly: false },
     { token: `b${A}`, isReadOnly: true },
   ]);
-  assert.equal(parseTokens(`#${A} as-is\nb${A} read-write`, "f").length, 2);
+  assert.equal(parseTokens(`#${A} read-only as-is\nb${A} read-write`, "f").length, 2);
   for (const text of [
     "",
     "# none",
     "short",
     `${A} readonly`,
+    `${A} as-is`,
     `read-only ${A}`,
     `${A} ${A}`,
     `${A}\n${A} read-only`,

@@ -7,7 +7,7 @@ import { UsageError } from "../failures.js";
 
 const READ_ONLY = "read-only";
 const READ_WRITE = "read-write";
-/** Marks a token that only looks disabled or restricted. No ordinary line has this, so `#` before one never passes. */
+/** This follows a token that itself begins with `#`. No other line has it, so `#` before a line never passes. */
 const AS_IS = "as-is";
 const RULE = `a token of at least ${LEAST_TOKEN_LENGTH} ASCII characters without spaces, as from "openssl rand -hex 16"`;
 
@@ -24,14 +24,20 @@ export function parseTokens(text: string, source: string): PortToken[] {
       .split(/\s+/);
     if (token === "") continue;
     const place = `line ${i + 1} of ${source}`;
-    const isReadOnly = rest.join(" ") === READ_ONLY;
-    if (!isToken(token) || !["", READ_ONLY, READ_WRITE, AS_IS].includes(rest.join(" ")))
+    const isMarked = token.startsWith("#") && rest.includes(AS_IS);
+    const rights = rest.filter((word) => !isMarked || word !== AS_IS).join(" ");
+    const isReadOnly = rights === READ_ONLY;
+    if (!isToken(token) || !["", READ_ONLY, READ_WRITE].includes(rights))
       throw new UsageError(`${place} must have ${RULE}, followed only by "${READ_ONLY}" or "# a comment"`);
-    const looksRestricted = token.startsWith("#") || (rest.length === 0 && /read.?only/i.test(line));
     // A token on its own stays valid, whatever it looks like.
-    if (looksRestricted && rest[0] !== AS_IS && text.trim() !== token)
+    const isAlone = text.trim() === token;
+    if (token.startsWith("#") && !isMarked && !isAlone)
       throw new UsageError(
-        `${place} would give more access than it seems to: write "TOKEN ${READ_ONLY}" to restrict it, "# TOKEN" to disable it, or "TOKEN ${AS_IS}" if you mean it`,
+        `${place} would still give access: write "# TOKEN" to disable it, or add "${AS_IS}" if the # belongs to the token`,
+      );
+    if (rights === "" && /read.?only/i.test(line) && !isAlone)
+      throw new UsageError(
+        `${place} would give full access: write "TOKEN ${READ_ONLY}" to restrict it, or "TOKEN ${READ_WRITE}" if you mean it`,
       );
     if (tokens.get(token) === !isReadOnly)
       throw new UsageError(`${place} repeats a token with other rights: remove one of the two`);

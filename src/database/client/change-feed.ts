@@ -51,6 +51,9 @@ export class ChangeFeed {
       const { error, isOfReplica } = await this.#subscribe(endpoint, token);
       if (signal.aborted) return;
       if (isOfReplica) endpoint.problem = error;
+      // A watch that has worked waits until its new replica has room.
+      else if (error.code === "TOO_MANY_WATCHES" && this.events > 0)
+        await sleep(endpoints.transport.clock, HEARTBEAT_MS, signal);
       else if (error.code !== "NO_SUCH_TABLE") throw error.code === "NOT_FOUND" ? tooOld("watch") : error;
       else if (this.events === 0) throw new TypeError(error.message);
       // A name that was known at the start is no mistake: a migration may be rebuilding its table.
@@ -78,7 +81,7 @@ export class ChangeFeed {
       if (refusal !== null && "error" in refusal)
         return {
           error: refusal.error,
-          isOfReplica: refusal.isOfReplica && !BLOCKED_BY_PROXY.includes(reply.status),
+          isOfReplica: refusal.isOfReplica && (this.events > 0 || !BLOCKED_BY_PROXY.includes(reply.status)),
         };
       let unfinished = "";
       for await (const piece of reply.pieces) {

@@ -231,10 +231,11 @@ export class RoutedConnection implements Sqlite3Connection {
       if (route === undefined || this.#signal === null || isSignalling) return;
       isSignalling = true;
       const silentSince = this.now() - (this.#patienceMs ?? PATIENCE_MS);
-      if (this.#signal === "read-behind" && this.#router.hasSilentTransaction(route.endpoint, silentSince))
-        this.#signal = "give-way";
+      const givesWay =
+        this.#signal === "read-behind" && this.#router.hasSilentTransaction(route.endpoint, silentSince);
+      const signal: CallSignalName = givesWay ? "give-way" : this.#signal;
       await route.endpoint.tell({
-        path: `${SIGNAL_PATH}/${call.id}/${this.#signal}`,
+        path: `${SIGNAL_PATH}/${call.id}/${signal}`,
         token: route.token,
         body: "",
       });

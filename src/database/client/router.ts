@@ -19,6 +19,8 @@ import { clientClosed, type Endpoints } from "./endpoints.js";
 export const CONFIRMED_FOR_MS = 1000;
 const RETRY_MS = 50;
 const CLOSE_MS = 1000;
+/** With the default timeout, a transaction that has been silent for this long no longer has the lock. */
+const FORGOTTEN_AFTER_MS = 5000;
 /** Programs forget streams, which their replicas have long closed by the time that there are so many. */
 const MAX_KEPT_STREAMS = 65_536;
 /** A replica that is cut off, fenced or stopping fails statements with these. */
@@ -76,7 +78,13 @@ export class Router {
   /** Whether a transaction on another replica than `beside` has been waiting for the program since `time`. */
   hasSilentTransaction(beside: Endpoint, time: number): boolean {
     for (const [baton, { endpoint, silentSince }] of this.#kept)
-      if (endpoint !== beside && silentSince <= time && isOfTransaction(baton)) return true;
+      if (
+        endpoint !== beside &&
+        silentSince <= time &&
+        silentSince > time - FORGOTTEN_AFTER_MS &&
+        isOfTransaction(baton)
+      )
+        return true;
     return false;
   }
 

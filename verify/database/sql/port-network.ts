@@ -82,7 +82,7 @@ export class PortNetwork implements Transport {
           revocation: 2,
         })
       : "none";
-    if (clock.now() < host.silentUntil) return untilCanceled(new Promise(() => {}), signal);
+    if (clock.now() < host.silentUntil) return this.#swallow(host, signal);
     if (fault === "request") throw new Error("the connection was reset");
     if (fault === "drain")
       void host.port.drain(clock, { delayMs: 50, timeoutMs: 200 }).then(() => this.#reopen(host));
@@ -96,12 +96,18 @@ export class PortNetwork implements Transport {
     if (fault === "silence") {
       host.silentUntil = clock.now() + SILENCE_MS;
       this.#reach("a port falls silent");
-      return untilCanceled(new Promise(() => {}), signal);
+      return this.#swallow(host, signal);
     }
     if (fault === "answer") this.#reach("the answer of a port gets lost");
     if (fault === "answer" || fault === "midway" || signal.aborted)
       throw new Error("the connection was reset");
     return reply;
+  }
+
+  /** Once the host is back, TCP's next retransmission or keep-alive finds the connection gone. */
+  async #swallow({ silentUntil }: Host, signal: AbortSignal): Promise<never> {
+    await sleep(this.clock, silentUntil - this.clock.now(), signal);
+    throw new Error("the connection was reset");
   }
 
   #reopen(host: Host): void {

@@ -96,6 +96,8 @@ export class Stage {
   /** Then no call may fail, except as it would on a local file. */
   isCalm = true;
   hasRightClocks = true;
+  /** A synchronous call has kept its program from the next step of a rebuild, whose guard may then refuse the DROP. */
+  hasBlockedRebuild = false;
 
   constructor(seed: number) {
     this.dice = streamOf(seed, "workload");
@@ -133,8 +135,10 @@ export class Stage {
       (code === "SQLITE_FULL" && this.faults.hasFilledDisk) ||
       (code === "SQLITE_INTERRUPT" &&
         (sql.includes(ENDLESS) || message.includes(killedByOperator().message)));
+    const isOvertakenRebuild =
+      this.hasBlockedRebuild && code === "SQLITE_ABORT" && sql.startsWith("DROP TABLE");
     assert.ok(
-      (isExplained && !this.isCalm) || code === OWN_THREAD,
+      (isExplained && !this.isCalm) || isOvertakenRebuild || code === OWN_THREAD,
       `failsForReason: ${sql} gives ${code}: ${message}`,
     );
     const situation = SQL_SITUATIONS.find((each) => each === `a client gets ${code}`);

@@ -1,8 +1,10 @@
 // One callback of a program that makes synchronous calls. Nothing else runs in its thread until it ends. It checks how
 // long the calls wait (`blocksBriefly`, Y3), and for what (`avoidsDeadlock`, Y2).
+
 import assert from "node:assert/strict";
 import { every } from "../../../src/base/wait.js";
 import type { Steps, Wait } from "../../../src/database/program/sync/waits.js";
+import { Session } from "../../../src/database/replica/sessions/session.js";
 import { drive } from "../../../src/database/sync-for-tests.js";
 import { REQUEST_TIMEOUT_MS } from "../faults.js";
 import type { Server, Stage } from "./stage.js";
@@ -59,7 +61,13 @@ export class SyncCallback {
     const maxMs = timeoutMs + GRACE_MS + (wait.mayCommit ? COMMIT_MS : 0);
     let deadlockedMs = 0;
     const stop = every(context.replica.clock, CHECK_MS, () => {
-      const isHolderSilent = Number.isFinite(context.silentSince) || context.turnHolder?.waitsForProgram;
+      if (this.#stage.isCalm && context.turnHolder instanceof Session && context.turnHolder.rebuild?.isStep)
+        this.#stage.hasBlockedRebuild = true;
+      // A client of the port goes on without this thread.
+      const isOwn = (): boolean =>
+        !context.openWork.list().some((work) => work.hasLock && work.origin === "port");
+      const isHolderSilent =
+        (Number.isFinite(context.silentSince) && isOwn()) || context.turnHolder?.waitsForProgram;
       deadlockedMs = name === "takeTurn" && isHolderSilent ? deadlockedMs + CHECK_MS : 0;
       assert.ok(deadlockedMs < DEADLOCK_MS, "avoidsDeadlock: a synchronous write waits for its own thread");
       assert.ok(world.time.now() <= from + maxMs, `blocksBriefly: ${name} takes over ${maxMs} ms`);

@@ -32,7 +32,7 @@ export const SQL_SETTINGS: readonly Setting[] = [
   own(
     "listen-metrics-urls",
     "url",
-    "URL that serves /livez, /readyz, /status and /metrics without the token",
+    "URL that serves the probes, the metrics and the status, without a token",
   ),
   shared("cert-file"),
   shared("key-file"),

@@ -46,11 +46,8 @@ export class TableRebuild {
    * Sequelize sends other requests' writes on the same connection.
    */
   isWatched = false;
-
-  /** The latest statement is a step of a rebuild whose original is gone, so that only the copy has its rows. */
-  get isCopyingBack(): boolean {
-    return this.isStep && this.#spares.size > 0;
-  }
+  /** The latest statement copies the rows back into a table that was dropped and created again. */
+  isCopyingBack = false;
 
   /** For a connection that may go on at another replica. It is null if nothing is watched. */
   save(): RebuildState | null {
@@ -71,6 +68,7 @@ export class TableRebuild {
   see(sql: string, isAutocommit: boolean): void {
     this.isStep = false;
     this.isWatched = false;
+    this.isCopyingBack = false;
     const kind = kindOf(sql);
     if (kind === "read" || kind === "pragma") return;
     const head = headOf(sql, 2);
@@ -83,7 +81,8 @@ export class TableRebuild {
     }
     const copy = this.#copyBy(head, sql);
     // Copying the rows back belongs to the same rebuild.
-    this.#copy = copy !== null && this.#spares.has(copy.from) ? null : copy;
+    this.isCopyingBack = copy !== null && this.#spares.has(copy.from);
+    this.#copy = this.isCopyingBack ? null : copy;
     this.isStep = copy !== null || (OF_TABLE.test(head) && this.#originals.size + this.#spares.size > 0);
     if (!this.isStep) this.#spares.clear();
     this.isWatched = this.isStep || [...this.#originals.values()].some(({ isOvertaken }) => !isOvertaken);

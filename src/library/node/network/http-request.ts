@@ -6,6 +6,9 @@ import { type RequestOptions, request as secureRequest } from "node:https";
 import { messageOf } from "../../../base/thrown.js";
 import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 
+/** Only TCP can tell that a host has restarted, and will never answer a request that it had received. */
+const KEEP_ALIVE_MS = 1000;
+
 /** The request has certainly not arrived. */
 export class NotSent extends Error {}
 
@@ -21,6 +24,7 @@ export async function sendRequest(
 ): Promise<IncomingMessage> {
   const isSecure = url.protocol === "https:";
   const request = (isSecure ? secureRequest : plainRequest)(url, options);
+  request.setSocketKeepAlive(true, KEEP_ALIVE_MS);
   const timer = setTimeout(() => request.destroy(new Error("timed out")), connectMs);
   let isConnected = false;
   const onConnect = (): void => {
