@@ -1,5 +1,7 @@
 // A client of Hrana that sends what `@libsql/client` sends, for the tests that run without that package.
+
 import assert from "node:assert/strict";
+import { clientHasGone } from "../queries/sql-error.js";
 import type { StoredValue } from "../queries/stored-value.js";
 import type { HttpAnswer } from "./service.js";
 
@@ -116,11 +118,12 @@ export class TestClient {
     const [{ result }] = await this.stream().pipeline({ type: "batch", batch: { steps } }, { type: "close" });
     if (restoresKeys) {
       result.step_results.pop();
-      assert.equal(
-        result.step_errors.pop() ?? result.step_errors[0],
-        null,
-        "switchesKeys: a pragma of migrate() fails",
-      );
+      const failure = result.step_errors.pop() ?? result.step_errors[0];
+      // When a token is removed, all further steps fail, so none runs with the wrong setting.
+      const isCutOff =
+        failure?.message === clientHasGone().message &&
+        (result.step_errors[0] === null || !result.step_results.some(Boolean));
+      if (!isCutOff) assert.equal(failure, null, "switchesKeys: a pragma of migrate() fails");
     }
     const errors: Json[] = result.step_errors.slice(begin, -1);
     if (errors[0] !== null) throw new Failure(errors[0]);
