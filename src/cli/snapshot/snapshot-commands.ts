@@ -8,8 +8,9 @@ import { Command } from "commander";
 import { unreachable } from "../../base/assert.js";
 import { formatSize } from "../../base/byte-size.js";
 import { shellWord } from "../../base/shell-words.js";
-import { isPrefix, saveAt } from "../../library/node/backup/places.js";
+import { isPrefix, isPrefixToSaveAt, saveAt } from "../../library/node/backup/places.js";
 import { refuseIfLogIsNewer } from "../../library/node/rewind/newer-log.js";
+import { isUrl } from "../../library/node/s3/url.js";
 import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
 import { checkBackup } from "../../server/backup/backup-file.js";
 import { seriesOfBackup } from "../../server/backup/backup-origin.js";
@@ -125,6 +126,7 @@ function save(): Command {
       throw new UsageError("specify either --data-dir or --endpoints");
     if (await areOfObjects(dataDirs)) {
       refuseToDisplace(path);
+      await protectNewest(path);
       const { place, made } = await saveWith((file) => saveObjects(file, dataDirs.map(directoryAt), flags));
       return printSavedObjects(made, place);
     }
@@ -136,6 +138,7 @@ function save(): Command {
       if (dataDirs.length > 1)
         console.error(`Warning: a backup is of one member, so only ${dataDir} is used`);
       if (await mended(dataDir, () => isOfSql(dataDir))) refuseToDisplace(path);
+      await protectNewest(path);
       const { place, made } = await saveWith((file) => saveFromDirectory(file, dataDir));
       console.log(`Snapshot saved at ${place}${acceptedText(made)}`);
       return;
@@ -144,6 +147,15 @@ function save(): Command {
     const { place } = await saveWith((file) => saveFromServer(file, flags, isLimited));
     console.log(`Snapshot saved at ${place}`);
   });
+}
+
+/** A directory may have been stopped long ago. A prefix only gets a warning, because scripts may depend on it. */
+async function protectNewest(path: string): Promise<void> {
+  if (!(await mended(path, () => isPrefixToSaveAt(path, warnOnce)))) return;
+  const risk = "a backup from a data directory may be outdated";
+  if (!isUrl(path))
+    throw new CommandFailed(`${risk}, so it must not become the newest in ${path}: name a file`);
+  warnOnce(`${risk}, but it becomes the newest under ${path}, which a restore from there takes`);
 }
 
 /** What the backup of a stopped member has beyond its state. */

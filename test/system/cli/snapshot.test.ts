@@ -180,6 +180,11 @@ test("a restore warns without a bump, needs no certificates, and prints the comm
 });
 
 test("a stopped member can be saved and restored from its data directory", () => {
+  for (const folder of ["by-hand", "new/"])
+    assert.match(
+      told("snapshot", "save", folder, "--data-dir", "first"),
+      /^1 Error: .*must not become the newest/,
+    );
   assert.match(
     done("snapshot", "save", "stopped.snap", "--data-dir", "first"),
     /^Snapshot saved at stopped.snap\n/,

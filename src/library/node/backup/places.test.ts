@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { existsSync } from "node:fs";
 import { readFile, writeFile } from "node:fs/promises";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { armor, generateHybridIdentity, generateX25519Identity, identityToRecipient } from "age-encryption";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
@@ -123,4 +123,13 @@ test("a folder stands for its newest backup, unless it has those of several clus
   assert.equal(await newest(), "newer");
   await save("bbbbbbbb", "empty");
   await assert.rejects(newest(), /several clusters.*Name one backup/);
+});
+
+test("a slash at the end names a folder, even before that exists", async () => {
+  for (const recipients of [RECIPIENTS, []]) {
+    const folder = join(scratchFolder(), "backups");
+    const make = (file: string): Promise<void> => writeFile(file, CONTENT);
+    const saving = { recipients, make, seriesOf: async () => undefined, warn: assert.fail };
+    assert.equal(dirname((await saveAt(`${folder}/`, saving)).place), folder);
+  }
 });

@@ -2,7 +2,7 @@
 // backups always get a plain local file, which is temporary if the backup is elsewhere or encrypted.
 import { existsSync, statSync } from "node:fs";
 import { stat, writeFile } from "node:fs/promises";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, sep } from "node:path";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 import { IDENTITY_NAME } from "../../wal/open-log.js";
@@ -59,12 +59,17 @@ export async function isPrefix(
   );
 }
 
+/** Whether a backup that is saved there is named after the time. A slash at its end asks for a new folder. */
+export async function isPrefixToSaveAt(place: string, warn: Warn): Promise<boolean> {
+  return ((place.endsWith("/") || place.endsWith(sep)) && !existsSync(place)) || isPrefix(place, warn);
+}
+
 /** Stores the file that `make` writes. In a folder or under a prefix, it is named after the time. */
 export async function saveAt<T>(
   given: string,
   { recipients, make, seriesOf, warn }: Saving<T>,
 ): Promise<{ readonly place: string; readonly made: T }> {
-  const isNamed = !(await isPrefix(given, warn));
+  const isNamed = !(await isPrefixToSaveAt(given, warn));
   if (isNamed && !isUrl(given) && recipients.length === 0) return { place: given, made: await make(given) };
   const to = await openDestination(isNamed ? dirname(given) : given, { warn });
   const checkClock = async (): Promise<void> => {

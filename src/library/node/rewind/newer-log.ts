@@ -26,7 +26,7 @@ export async function refuseIfLogIsNewer(from: string, access: Access): Promise<
 
 /**
  * Null unless `from` stands for the newest backup of a cluster, and the archive beside it has later slots. Whoever
- * names an older backup wants to go back.
+ * names an older scheduled backup than the last one wants to go back.
  */
 export async function newerLog(
   from: string,
@@ -39,7 +39,10 @@ export async function newerLog(
   if (!(isFolder || isScheduled) || !(isUrl(from) || existsSync(join(folder, PIECES_FOLDER)))) return null;
   const place = await openDestination(folder, access);
   const newest = (await place.list().catch(failedAt(from)))
-    .filter(({ isVerified, series }) => isVerified && (isFolder || series === named?.series))
+    .filter(
+      ({ isVerified, series, replica }) =>
+        isVerified && (isFolder || (series === named?.series && replica !== 0)),
+    )
     .sort((a, b) => a.at - b.at)
     .at(-1);
   if (newest === undefined || (!isFolder && newest.name !== named?.name)) return null;
@@ -53,8 +56,11 @@ async function piecesAfter(
   { name, series, at }: NamedBackup,
 ): Promise<NamedPiece[]> {
   const own = piecesNamed(await store.list([name]));
-  // A backup by hand has no chain, and neither has one whose member crashed just after saving it.
-  if (own.length > 0) return own;
+  if (own.some(({ after, slot }) => slot > after)) return own;
+  // A backup by hand has no chain. If a member crashed just after saving one, another may have continued the old chain.
+  const savedSlot = own[0]?.slot ?? -1;
   const heads = (await store.heads()).filter((head) => series === undefined || seriesOf(head) === series);
-  return (await listAround(store, heads, LATEST)).pieces.filter(({ time }) => time > at);
+  return (await listAround(store, heads, LATEST)).pieces.filter(
+    ({ time, slot }) => time > at && slot > savedSlot,
+  );
 }

@@ -10,7 +10,7 @@ import { wholeSeries } from "../ownership.js";
 import { deleteOrphanedPieces } from "./cleaning.js";
 import { namedPiece } from "./piece-names.js";
 
-test("only the chains of this cluster's expired backups go, and not that of a renamed one", async () => {
+test("only the chains of this cluster's expired backups go, and not that of a renamed one", async (t) => {
   const folder = scratchFolder();
   const place = inDirectory(folder, { warn: assert.fail });
   const add = async (second: number, series: string, ending: string | null) => {
@@ -20,6 +20,7 @@ test("only the chains of this cluster's expired backups go, and not that of a re
     await place.pieces.write(name, Uint8Array.of(1));
     return name;
   };
+  await add(1, "aaaaaaaa", null);
   const expired = await add(2, "aaaaaaaa", null);
   await place.pieces.write(`${expired}.01234567.part`, Uint8Array.of(1));
   const staying = [
@@ -27,6 +28,8 @@ test("only the chains of this cluster's expired backups go, and not that of a re
     await add(3, "aaaaaaaa", ""),
     await add(4, "aaaaaaaa", ".keep"),
   ];
+  const list = t.mock.method(place.pieces, "list");
   await deleteOrphanedPieces(place, wholeSeries("aaaaaaaa"), 5000);
   assert.deepEqual(readdirSync(join(folder, "log")).sort(), staying);
+  assert.equal(list.mock.callCount(), 1);
 });
