@@ -25,7 +25,7 @@ export const COPY_BACK_MUTANTS: readonly Mutant[] = [
     name: "copy-back adopts children",
     what: "any row with the parent's id is the parent",
     file: `${ROWS}/obstacles.ts`,
-    find: "if (this.#options.trustIds)",
+    find: "if (this.#catalog.trusted.includes(parent))",
     replace: "if (this.#options)",
     caughtBy,
   },

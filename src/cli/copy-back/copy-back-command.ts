@@ -5,16 +5,18 @@ import { UsageError } from "../failures.js";
 import { identityOption, SOURCE_HELP } from "../snapshot/backup-source.js";
 
 const HELP = `
-It prints a plan, and changes something only with --apply. It never deletes, and a second run changes nothing. A row
-or key that differs from the backup is a conflict, since its id may have been reused: it is listed and left alone, and
-the rest is copied. Conflicts do not change the exit status. The mistake cannot be told from later deletes and updates
-that were meant, so read the plan.
+It prints a plan, and changes something only with --apply. Unless --triggers lets a trigger do so, it never deletes,
+and a second run changes nothing.
+
+A row or key that differs from the backup is a conflict, since its id may have been reused: it is listed and left alone,
+and the rest is copied. Conflicts do not change the exit status. The mistake cannot be told from later deletes and
+updates that were meant, so read the plan.
 
 For a database, give --to and --table, and the token in SYNOD_TOKEN or --token-file. The backup can also be an SQLite
 file. A dropped table is created again. Rows of other tables that ON DELETE CASCADE took along come back too, but
 --overwrite replaces only rows that --table and --where select. A row is withheld if its parent differs or stays
-missing. If rows were only updated, say so with --trust-ids: one that differs then counts as a parent, and its deleted
-children come back only if you select them.
+missing. If no id of a table was reused, name it in --trust-ids: a row that differs then counts as a parent, and its
+deleted children come back only if you select them.
 
 Rows are matched by their primary key, or else by unique columns that are NOT NULL, or else by all their values.
 Columns are matched by name. The rows are compared in temporary tables on the database's disk, without the write lock.
@@ -30,7 +32,8 @@ lease, in the backup or in the cluster, is never written.
 ${SOURCE_HELP}`;
 
 export function copyBackCommand(): Command {
-  const forRows = (flags: string, text: string): Option => new Option(flags, text).conflicts("prefix");
+  const forRows = (flags: string, text: string): Option =>
+    new Option(flags, text).conflicts(["prefix", "allKeys"]);
   const command = new Command("copy-back")
     .description("Copies the rows or keys that a running cluster lacks from a backup")
     .usage("<backup> (--to <url> --table <name> | --prefix <prefix>) [options]")
@@ -40,11 +43,7 @@ export function copyBackCommand(): Command {
     .option("--overwrite", "also replace rows or keys that differ")
     .option("--list <count>", "how many rows or keys of each kind to list", countFlag("--list", 0), 5)
     .addOption(forRows("--to <url>", "URL of the database").argParser(once("--to")))
-    .addOption(
-      forRows("--table <name>", "table to copy; repeat it for several").argParser(
-        (name: string, earlier: readonly string[] = []) => [...earlier, name],
-      ),
-    )
+    .addOption(forRows("--table <name>", "table to copy; repeat it for several").argParser(repeated))
     .addOption(
       forRows(
         "--where <condition>",
@@ -52,11 +51,14 @@ export function copyBackCommand(): Command {
       ).argParser(once("--where")),
     )
     .addOption(
-      forRows("--trust-ids", "take a row that differs for the same row, and not for a new one with its id"),
+      forRows("--trust-ids <table>", "table in which no id was reused; repeat it for several").argParser(
+        repeated,
+      ),
     )
     .addOption(forRows("--triggers", "let triggers fire, whatever they change or delete"))
     .addOption(forRows("--token-file <file>", "file with the database's token"))
     .option("--prefix <prefix>", "copy the keys that begin with this", once("--prefix"))
+    .addOption(new Option("--all-keys", "copy keys with any prefix").conflicts("prefix"))
     .option("--max-txn-ops <count>", "most keys in one transaction", countFlag("--max-txn-ops", 1), 128)
     .addOption(identityOption())
     .addHelpText("after", HELP);
@@ -67,9 +69,15 @@ export function copyBackCommand(): Command {
         "snapshot copy-back requires one argument, the backup. " +
           "Repeat --table for each table, and put quotes around a condition",
       );
+    if (command.getOptionValue("prefix") === "")
+      throw new UsageError("--prefix is empty. If you mean every key, use --all-keys instead");
     const { runCopyBack } = await import("./run-copy-back.js");
     await runCopyBack(command, backup);
   });
+}
+
+function repeated(text: string, earlier: readonly string[] = []): readonly string[] {
+  return [...earlier, text];
 }
 
 /** If the last one won, as is usual, the command would write what the first was meant to rule out. */

@@ -20,6 +20,7 @@ interface Flags extends ClientFlags, Omit<RowOptions & KeyOptions, "tables" | "p
   readonly to?: string;
   readonly table?: readonly string[];
   readonly prefix?: string;
+  readonly allKeys?: true;
 }
 
 /** Short work shows no progress. */
@@ -27,7 +28,8 @@ const QUIET_MS = 2000;
 
 export async function runCopyBack(command: Command, backup: string): Promise<void> {
   const flags = command.optsWithGlobals<Flags>();
-  const { to, table: tables, prefix } = flags;
+  const { to, table: tables } = flags;
+  const prefix = flags.allKeys ? "" : flags.prefix;
   const line = new StageLine(process.stderr);
   const startedAt = performance.now();
   const onProgress = (stage: Stage): void => {

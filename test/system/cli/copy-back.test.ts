@@ -26,6 +26,7 @@ test("only --apply writes, keys stay text, and wrong flags are refused", async (
   for (const [wrong, sentence] of [
     [[backup, "--to", url], /say what to copy/],
     [[...args, "--prefix", "a"], /cannot be used with/],
+    [[backup, "--prefix", ""], /is empty.*--all-keys/],
     [[...args, "--where", "0", "--where", "1"], /only once/],
   ] as const) {
     const { status, stderr } = await copyBack(...wrong, "--apply");

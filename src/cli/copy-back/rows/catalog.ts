@@ -33,13 +33,16 @@ export class Catalog {
   readonly chosen: readonly Table[];
   /** Those of them that only the backup has. */
   readonly dropped: readonly Table[];
+  /** The tables in which, as the user says, no id was reused. */
+  readonly trusted: readonly Table[];
   readonly foreignKeys: readonly ForeignKey[];
 
-  constructor(backup: Schema, live: Schema, names: readonly string[]) {
+  constructor(backup: Schema, live: Schema, names: readonly string[], trusted: readonly string[] = []) {
     this.backup = backup;
     this.live = live;
     this.chosen = [...new Set(names.map((name) => this.#choose(name)))];
     this.dropped = this.chosen.filter((table) => !live.tables.includes(table));
+    this.trusted = trusted.map((name) => this.#choose(name));
     const tables = [...live.tables, ...this.dropped];
     this.foreignKeys = tables.flatMap((table) => foreignKeysOf(table, tables));
   }
@@ -73,6 +76,14 @@ export class Catalog {
     return this.isInBackup(child, columns) && this.isInBackup(parent, parentColumns);
   }
 
+  /** A column that identifies rows and is only in the backup, if the live table has a new one for that purpose. */
+  renamedKeyOf(table: Table): string | undefined {
+    const old = named(this.backup.tables, table.name);
+    if (old === undefined || identifiersOf(table, this.live).every((name) => named(old.columns, name)))
+      return undefined;
+    return identifiersOf(old, this.backup).find((name) => !named(table.columns, name));
+  }
+
   /** In the order of their creation, on which the order of firing depends. */
   objectsOf(table: Table, type: "index" | "trigger"): SchemaObject[] {
     const { objects } = this.dropped.includes(table) ? this.backup : this.live;
@@ -91,6 +102,14 @@ export class Catalog {
       );
     return { table, old, isDropped: this.dropped.includes(table), shared, stored, key };
   }
+}
+
+/** The columns of the primary key, and those that foreign keys refer to. */
+function identifiersOf({ name, primaryKey }: Table, { tables }: Schema): string[] {
+  const incoming = tables
+    .flatMap(({ references }) => references)
+    .filter(({ parent }) => isSameName(parent, name));
+  return [...primaryKey, ...incoming.flatMap(({ parentColumns }) => parentColumns)];
 }
 
 /** Leaves out those whose parent does not exist. SQLite refuses to write to their tables. */

@@ -70,7 +70,7 @@ export class Comparison {
       // A row that differs may have been deleted, and its id reused.
       const lost = this.#selections
         .get(table)!
-        .lost(valuesOf("old", parentColumns), span, !this.#options.trustIds);
+        .lost(valuesOf("old", parentColumns), span, !this.#catalog.trusted.includes(table));
       const values = columns.map(({ name }, i) =>
         collated({ sql: quoted(name), collation: parentColumns[i]!.collation }),
       );

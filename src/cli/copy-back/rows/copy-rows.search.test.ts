@@ -95,7 +95,7 @@ async function run(dice: Dice, databases: TestDatabases): Promise<void> {
     tables: named.map(({ name }) => name),
     where: dice.chance(0.3) ? drawCondition(dice) : undefined,
     overwrite: dice.chance(0.6) && named.every(({ kind }) => kind !== "none"),
-    trustIds: dice.chance(0.3),
+    trustIds: tables.filter(() => dice.chance(0.3)).map(({ name }) => name),
     pageRows: dice.pick([2, 5, 100]),
   };
   const backup = await contentsOf(databases.backup, tables);

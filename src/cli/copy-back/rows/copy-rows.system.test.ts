@@ -4,6 +4,7 @@ import { after, test } from "node:test";
 import type { Transport } from "../../sql/shell/transport.js";
 import type { Report } from "../report.js";
 import { TestDatabases } from "./databases-for-tests.js";
+import type { RowOptions } from "./options.js";
 
 const databases = new TestDatabases();
 const { live } = databases;
@@ -27,6 +28,10 @@ function all(table: string): Promise<string> {
   return live.text(`SELECT * FROM ${table} NOT INDEXED`);
 }
 
+async function notesOf(options: Partial<RowOptions>): Promise<string> {
+  return (await databases.copy(options)).notes.join("\n");
+}
+
 function verdictsIn({ groups }: Report): string[] {
   return groups.map(({ place, verdict, listed }) => `${place} ${verdict} ${listed}`);
 }
@@ -39,9 +44,10 @@ test("copy-back adopts children: those of a reused id are withheld, unless ids a
     "items insert id = 2",
     "items withheld id = 1",
   ]);
-  await databases.copy({ tables: ["items"] });
+  assert.match(await notesOf({ tables: ["items"], trustIds: ["items"] }), /--trust-ids orders if/);
+  await assert.rejects(databases.copy({ ...ORDERS, trustIds: ["order"] }), /no table order;/);
   assert.equal(await all("items"), "2,2");
-  await databases.copy({ tables: ["items"], trustIds: true });
+  await databases.copy({ tables: ["items"], trustIds: ["Orders"] });
   assert.deepEqual([await all("orders"), await all("items")], ["1,eve 2,bob", "1,1 2,2"]);
 });
 
@@ -214,6 +220,7 @@ test("full-text indexes are mended as the notes say", async () => {
     "DELETE FROM t WHERE id = 'x'; DELETE FROM own WHERE rowid = 1",
   );
   const notes = (await databases.copy({ tables: ["t"] })).notes.join("\n");
+  assert.match(notes, /can fail as "malformed"/);
   await live.run(/INSERT .*/.exec(notes)![0]);
   await databases.copy({ tables: [/--table (.*)/.exec(notes)![1]!] });
   for (const index of ["own", '"ex ternal"'])
@@ -237,4 +244,75 @@ test("a plan that cannot work says why", async () => {
   await assert.rejects(databases.copy({ tables: ["order"] }), /no table order; it has orders, items/);
   await assert.rejects(databases.copy({ ...ORDERS, where: "whom = 1" }), /--where .* no such column: whom/);
   await assert.rejects(databases.copy({ ...ORDERS, apply: false }), /items.price needs a value/);
+});
+
+test("a plan to overwrite warns of reused ids, and counts the live children", async () => {
+  await given(SHOP, "REPLACE INTO orders VALUES (1, 'eve'); INSERT INTO items VALUES (3, 1), (4, 1)");
+  const options = { ...ORDERS, overwrite: true, apply: false };
+  assert.match(await notesOf(options), /reused ids.*2 live rows of items.*wrong parent/s);
+  assert.doesNotMatch(await notesOf({ ...options, trustIds: ["orders"] }), /reused/);
+});
+
+test("a renamed key is refused, and an added one is not", async () => {
+  await given(
+    SHOP,
+    "DELETE FROM items; DELETE FROM orders WHERE id = 1; ALTER TABLE orders RENAME id TO number",
+  );
+  await assert.rejects(databases.copy(ORDERS), /orders.id was renamed.*migrate it/);
+  await assert.rejects(databases.copy({ tables: ["items"] }), /add --trust-ids orders/);
+  await databases.copy({ tables: ["items"], trustIds: ["orders"] });
+  assert.equal(await all("items"), "2,2");
+  await given(
+    "CREATE TABLE t (id PRIMARY KEY, u UNIQUE); CREATE TABLE c (u REFERENCES t (u)); INSERT INTO t VALUES (1, 1)",
+    "DELETE FROM t; ALTER TABLE t RENAME u TO v",
+  );
+  await assert.rejects(databases.copy({ tables: ["t"] }), /t.u was renamed/);
+  await given(
+    "CREATE TABLE t (v); INSERT INTO t VALUES (7)",
+    "DROP TABLE t; CREATE TABLE t (id INTEGER PRIMARY KEY, v)",
+  );
+  await databases.copy({ tables: ["t"] });
+  assert.equal(await all("t"), "1,7");
+});
+
+test("the notes name the children that may stay lost", async () => {
+  await given(SHOP, "REPLACE INTO orders VALUES (1, 'ada')");
+  assert.match(await notesOf(ORDERS), /REPLACE.*--table items/);
+  await live.run("DELETE FROM orders; ALTER TABLE items RENAME of TO owner");
+  assert.match(await notesOf(ORDERS), /to items .owner. cannot be followed/);
+  await given(SHOP.replace("CASCADE", "SET NULL"), "DELETE FROM orders");
+  const [, where] = /reverts whole rows.*--where '(.*)'/.exec(await notesOf(ORDERS))!;
+  await databases.copy({ tables: ["items"], overwrite: true, where: where!.replace("...", "2") });
+  assert.equal(await all("items"), "1, 2,2");
+});
+
+test("a trigger may not change copied rows that have no key", async () => {
+  await given(
+    `CREATE TABLE t (v, at); INSERT INTO t VALUES (1, 0), (1, 0), (2, 0);
+    CREATE TRIGGER stamp AFTER INSERT ON t BEGIN UPDATE t SET at = 9 WHERE v = 2; END`,
+    "DELETE FROM t",
+  );
+  await assert.rejects(
+    databases.copy({ tables: ["t"], triggers: true }),
+    /copy them again.*Nothing was changed/,
+  );
+  await databases.copy({ tables: ["t"], triggers: true, where: "v = 1" });
+  assert.equal(await all("t"), "1,0 1,0");
+});
+
+test("a long shift of unique values is undone in either direction, and a chain without order is refused", async () => {
+  await databases.reset(`CREATE TABLE t (id INTEGER PRIMARY KEY, pos UNIQUE);
+    WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n LIMIT 150) INSERT INTO t SELECT i, i * 64 % 151 FROM n`);
+  const before = await all("t");
+  const move = (to: string) => live.run(`UPDATE t SET pos = -1 - (${to}); UPDATE t SET pos = -1 - pos`);
+  for (const shifted of ["pos - 1", "pos + 1"]) {
+    await move(shifted);
+    await databases.copy(OVERWRITE);
+    assert.equal(await all("t"), before);
+  }
+  await move("(pos + 64) % 151");
+  await assert.rejects(databases.copy(OVERWRITE), /write lock for too long/);
+  await move("pos + 1000");
+  await databases.copy(OVERWRITE);
+  assert.equal(await all("t"), before);
 });

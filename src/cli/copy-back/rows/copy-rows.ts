@@ -6,6 +6,7 @@ import type { Connection } from "../../sql/shell/connection.js";
 import { type Group, hasChanges, type Report } from "../report.js";
 import { Catalog } from "./catalog.js";
 import { Comparison, type Staged } from "./comparison.js";
+import { countLiveChildren } from "./live-children.js";
 import { notesOf } from "./notes.js";
 import { Obstacles } from "./obstacles.js";
 import type { RowOptions } from "./options.js";
@@ -43,12 +44,18 @@ async function copy(backup: Session, live: Session, options: RowOptions): Promis
 }
 
 async function makePlan(backup: Session, live: Session, options: RowOptions): Promise<Plan> {
-  const catalog = new Catalog(await readSchema(backup), await readSchema(live), options.tables);
+  const catalog = new Catalog(
+    await readSchema(backup),
+    await readSchema(live),
+    options.tables,
+    options.trustIds,
+  );
   const staged = await new Comparison(backup, live, catalog, options).run();
   const obstacles = new Obstacles(catalog, staged, options);
   options.onProgress({ text: "checking constraints" });
   await obstacles.excludeBlocked();
-  return { options, catalog, staged, obstacles, groups: await groupsOf(staged, options) };
+  const liveChildren = options.overwrite ? await countLiveChildren(catalog, staged) : new Map();
+  return { options, catalog, staged, obstacles, liveChildren, groups: await groupsOf(staged, options) };
 }
 
 async function checkedAgain(live: Session, plan: Plan): Promise<Plan> {
@@ -72,13 +79,16 @@ function reportOf(plan: Plan): Report {
   return { unit: "row", groups: plan.groups, createdTables, notes: notesOf(plan) };
 }
 
-function explained(error: unknown, { apply }: RowOptions): unknown {
+function explained(error: unknown, { apply, triggers }: RowOptions): unknown {
   if (!(error instanceof ShellError || error instanceof CommandFailed)) return error;
   const code = error instanceof ShellError ? error.code : undefined;
+  const retry = triggers
+    ? "look at the rows first, since a second run may fire triggers again"
+    : "run the command again, which is safe";
   if (code === "OUTCOME_UNKNOWN")
     return new CommandFailed(
       apply
-        ? "the database gave no answer, so either all rows were written or none: run the command again, which is safe"
+        ? `the database gave no answer, so either all rows were written or none: ${retry}`
         : "the database gave no answer: run the command again",
     );
   const advice = code?.startsWith("SQLITE_CONSTRAINT")

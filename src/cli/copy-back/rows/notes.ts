@@ -1,13 +1,16 @@
 // What an operator must know about a plan besides its rows: what it leaves undone, and how to do that.
 import { shellWord } from "../../../base/shell-words.js";
 import { quoted } from "../../../sql/text/quoted.js";
+import { counted } from "../../format/counted.js";
 import { mentions } from "./definitions.js";
 import { type Plan, rowsIn, writtenTables } from "./plan.js";
 import { isSameName, named, type Table } from "./tables.js";
 
 export function notesOf(plan: Plan): string[] {
   const notes = [
-    ...[...plan.staged.keys()].flatMap((table) => conflictNotes(plan, table)),
+    ...[...plan.staged.keys()].flatMap((table) =>
+      [conflictNotes, overwriteNotes, cascadeNotes].flatMap((of) => of(plan, table)),
+    ),
     ...writtenTables(plan).flatMap((table) =>
       [columnNotes, childNotes, triggerNotes, searchNotes].flatMap((of) => of(plan, table)),
     ),
@@ -29,23 +32,55 @@ function conflictNotes(plan: Plan, table: Table): string[] {
     notes.push(
       `Rows of ${table.name} that differ may be new ones with reused ids. ${flagFor(table)} --overwrite replaces them.`,
     );
-  if (rowsIn(plan, table, "withheld") > 0)
-    notes.push(
-      `To get the withheld rows, use ${flagFor(table)} once their parents are back, ` +
-        "or with --trust-ids if these were only updated.",
-    );
-  if (rowsIn(plan, table, "overwrite") > 0 && !plan.options.trustIds) {
-    const children = plan.catalog.foreignKeys.filter(
-      ({ parent, child, onDelete }) =>
-        parent === table && onDelete === "CASCADE" && rowsIn(plan, child, "insert") > 0,
-    );
-    if (children.length > 0)
+  for (const { place, verdict, cause } of plan.groups)
+    if (place === table.name && verdict === "withheld")
+      notes.push(
+        `To get the withheld rows, use ${flagFor(table)} once their parents are back, ` +
+          `or with --trust-ids ${shellWord(cause)} if these were only updated.`,
+      );
+  return notes;
+}
+
+function overwriteNotes(plan: Plan, table: Table): string[] {
+  const { foreignKeys, trusted } = plan.catalog;
+  if (rowsIn(plan, table, "overwrite") === 0 || trusted.includes(table)) return [];
+  const notes = [
+    `Rows of ${table.name} that differ may be new ones with reused ids, which --overwrite destroys. ` +
+      "Leave those out with --where.",
+  ];
+  for (const foreignKey of foreignKeys.filter(({ parent }) => parent === table)) {
+    const { child, columns, onDelete } = foreignKey;
+    const count = plan.liveChildren.get(foreignKey) ?? 0;
+    if (count > 0)
+      notes.push(
+        `Overwritten rows of ${table.name} are the parents of ${counted(count, "live row")} of ${child.name} ` +
+          `(${namesOf(columns)}). If an id was reused, its children end up with the wrong parent.`,
+      );
+    if (onDelete === "CASCADE" && rowsIn(plan, child, "insert") > 0)
       notes.push(
         `Overwritten rows of ${table.name} get their deleted children back. ` +
-          "If the mistake was an UPDATE, prevent that with --trust-ids.",
+          `If the mistake was an UPDATE, prevent that with --trust-ids ${shellWord(table.name)}.`,
       );
   }
   return notes;
+}
+
+function cascadeNotes(plan: Plan, table: Table): string[] {
+  const { catalog } = plan;
+  return catalog.foreignKeys.flatMap((foreignKey) => {
+    const { child, columns, parent, onDelete } = foreignKey;
+    if (parent !== table || onDelete !== "CASCADE") return [];
+    if (!catalog.canFollow(foreignKey))
+      return rowsIn(plan, table, "insert", "overwrite") === 0
+        ? []
+        : `ON DELETE CASCADE from ${table.name} to ${child.name} (${namesOf(columns)}) cannot be followed, ` +
+            "because the backup lacks that table or a column. Rows that it deleted may stay lost.";
+    if (rowsIn(plan, table, "equal") === 0 || catalog.chosen.includes(child)) return [];
+    return (
+      `If rows of ${table.name} that are already there were deleted and inserted again, as by REPLACE, ` +
+      `they have lost their children in ${child.name}. ${flagFor(child)} looks for those.`
+    );
+  });
 }
 
 function columnNotes({ staged }: Plan, table: Table): string[] {
@@ -69,21 +104,24 @@ function childNotes(plan: Plan, table: Table): string[] {
   const { backup, live, chosen } = plan.catalog;
   if (rowsIn(plan, table, "insert") === 0) return [];
   return backup.tables.flatMap((child) => {
-    const actions = child.references
-      .filter(({ parent }) => isSameName(parent, table.name))
-      .map(({ onDelete }) => onDelete);
+    const references = child.references.filter(({ parent }) => isSameName(parent, table.name));
     const isChosen = named(chosen, child.name) !== undefined;
-    if (actions.length === 0) return [];
+    if (references.length === 0) return [];
     if (!named(live.tables, child.name))
       return isChosen
         ? []
         : `${child.name} referred to ${table.name}, and no longer exists. ${flagFor(child)} brings it back.`;
-    const clearing = actions.find((action) => action.startsWith("SET "));
-    if (clearing === undefined || (isChosen && plan.options.overwrite)) return [];
-    return (
-      `ON DELETE ${clearing} may have cleared references from ${child.name} to ${table.name}. ` +
-      `${flagFor(child)} --overwrite puts them back.`
-    );
+    if (isChosen && plan.options.overwrite) return [];
+    return references
+      .filter(({ onDelete }) => onDelete.startsWith("SET "))
+      .map(({ columns, onDelete }) => {
+        const where = shellWord(`(${columns.map(quoted).join(", ")}) IN (...)`);
+        return (
+          `ON DELETE ${onDelete} may have cleared references from ${child.name} to ${table.name}. ` +
+          `${flagFor(child)} --overwrite puts them back, but reverts whole rows: ` +
+          `narrow it with --where ${where}, listing the keys of the copied rows.`
+        );
+      });
   });
 }
 
@@ -116,7 +154,7 @@ function searchNotes({ catalog, options }: Plan, table: Table): string[] {
       if (content === "")
         return `${start}, and has no text to be rebuilt from. Use --triggers, or insert them yourself.`;
       return (
-        `${start}. Mend it right after the copy: ` +
+        `${start}, and until it does, changing one can fail as "malformed". Mend it right after the copy: ` +
         `INSERT INTO ${quoted(name)} (${quoted(name)}) VALUES ('rebuild');`
       );
     });

@@ -143,7 +143,7 @@ export class Obstacles {
     if (staging === undefined || !this.#catalog.canFollow(foreignKey))
       return `EXISTS (SELECT 1 FROM ${inMain(parent)} AS ${LIVE} WHERE ${isParent(LIVE)})`;
     const ways = [IS_WRITTEN, `${VERDICT} = 'equal'`];
-    if (this.#options.trustIds)
+    if (this.#catalog.trusted.includes(parent))
       ways.push(`${SEEN} NOT NULL AND ${this.#liveRowMeets(staging, PARENT, isParent(LIVE))}`);
     return `EXISTS (SELECT 1 FROM temp.${staging.name} AS ${PARENT}
         WHERE ${isParent(PARENT)} AND (${ways.join(" OR ")}))`;

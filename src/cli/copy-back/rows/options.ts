@@ -5,7 +5,7 @@ export interface RowOptions extends CopyOptions {
   readonly tables: readonly string[];
   readonly where?: string | undefined;
   readonly triggers?: boolean | undefined;
-  readonly trustIds?: boolean | undefined;
+  readonly trustIds?: readonly string[] | undefined;
   /** The most rows that one statement handles. Tests make it tiny. */
   readonly pageRows?: number;
 }

@@ -14,7 +14,7 @@ export interface Case {
   readonly compared: Contents;
   readonly locked: Contents;
   readonly overwrite: boolean;
-  readonly trustIds: boolean;
+  readonly trustIds: readonly string[];
 }
 
 function idOf(row: Row, columns: readonly string[]): string {
@@ -41,6 +41,7 @@ export function expectedContents({
   trustIds,
 }: Case): Contents {
   const tableOf = new Map([...backup].flatMap(([table, rows]) => rows.map((row) => [row, table] as const)));
+  const isTrusted = (row: Row): boolean => trustIds.includes(tableOf.get(row)!.name);
   const twinIn = (contents: Contents, row: Row): Row | undefined => {
     const table = tableOf.get(row)!;
     const rows = contents.get(table)!;
@@ -57,7 +58,7 @@ export function expectedContents({
   const reached = new Set(selected);
   for (const row of reached) {
     const twin = twinIn(compared, row);
-    if (twin !== undefined && (trustIds || isSame(row, twin))) continue;
+    if (twin !== undefined && (isTrusted(row) || isSame(row, twin))) continue;
     for (const [child, { references }] of tableOf)
       if (references.some((one) => one.onDelete === "CASCADE" && parentOf(child, one) === row))
         reached.add(child);
@@ -76,7 +77,10 @@ export function expectedContents({
     const parent = parentOf(row, reference);
     if (parent === undefined) return false;
     const twins = [twinIn(compared, parent), twinIn(live, parent)];
-    return written.has(parent) || twins.every((one) => (trustIds ? one !== undefined : isSame(parent, one)));
+    return (
+      written.has(parent) ||
+      twins.every((one) => (isTrusted(parent) ? one !== undefined : isSame(parent, one)))
+    );
   };
   const untouched = (table: DrawnTable, live: Contents): Row[] => {
     const replaced = [...written].map((row) => twinIn(live, row));

@@ -1,17 +1,22 @@
 // The result of a comparison, and what follows from it for each table.
+import { shellWord } from "../../../base/shell-words.js";
 import { CommandFailed } from "../../failures.js";
 import { countOf, type Group, type Verdict } from "../report.js";
-import type { Catalog } from "./catalog.js";
+import type { Catalog, ForeignKey } from "./catalog.js";
 import type { Staged } from "./comparison.js";
 import type { Obstacles } from "./obstacles.js";
 import type { RowOptions } from "./options.js";
 import { named, type Table } from "./tables.js";
+
+const MIGRATE = "get an SQLite file with synod snapshot extract, migrate it, and copy back from that";
 
 export interface Plan {
   readonly options: RowOptions;
   readonly catalog: Catalog;
   readonly staged: Staged;
   readonly obstacles: Obstacles;
+  /** How many live rows referred to overwritten ones at the comparison. */
+  readonly liveChildren: ReadonlyMap<ForeignKey, number>;
   readonly groups: readonly Group[];
 }
 
@@ -42,6 +47,7 @@ export function checkPlan(plan: Plan): void {
   const { live, chosen, dropped } = plan.catalog;
   for (const [table, { match }] of plan.staged) {
     if (rowsIn(plan, table, "insert") === 0) continue;
+    refuseRenamedKeys(plan.catalog, table);
     if (plan.options.overwrite && match.key === null && !match.isDropped && chosen.includes(table))
       throw new CommandFailed(
         `${table.name} has no usable key, so its rows cannot be overwritten: ` +
@@ -50,13 +56,30 @@ export function checkPlan(plan: Plan): void {
     const required = table.columns.find((column) => column.isRequired && !match.shared.includes(column));
     if (required !== undefined)
       throw new CommandFailed(
-        `${table.name}.${required.name} needs a value, but is not in the backup: ` +
-          "get an SQLite file with synod snapshot extract, migrate it, and copy back from that",
+        `${table.name}.${required.name} needs a value, but is not in the backup: ${MIGRATE}`,
       );
     const dangling = table.references.find(({ parent }) => !named([...live.tables, ...dropped], parent));
     if (dangling !== undefined)
       throw new CommandFailed(
         `${table.name} refers to ${dangling.parent}, which does not exist: name that table too, with another --table`,
+      );
+  }
+}
+
+function refuseRenamedKeys(catalog: Catalog, table: Table): void {
+  const own = catalog.renamedKeyOf(table);
+  if (own !== undefined)
+    throw new CommandFailed(
+      `${table.name}.${own} was renamed or replaced, so copied rows would lose their ids: ${MIGRATE}`,
+    );
+  for (const foreignKey of catalog.foreignKeys) {
+    const { child, parent } = foreignKey;
+    if (child !== table || catalog.canFollow(foreignKey) || catalog.trusted.includes(parent)) continue;
+    const renamed = catalog.renamedKeyOf(parent);
+    if (renamed !== undefined)
+      throw new CommandFailed(
+        `${parent.name}.${renamed} was renamed or replaced, so the parents of ${table.name} cannot be compared. ` +
+          `If no id was reused, add --trust-ids ${shellWord(parent.name)}; otherwise ${MIGRATE}`,
       );
   }
 }

@@ -125,6 +125,25 @@ export class StagingTable {
     return changesIn(await this.forEachPage(marking, spans));
   }
 
+  /** Whether a table without a key lacks rows that were inserted, so that a second run would insert them again. */
+  async lacksInserted(): Promise<boolean> {
+    if (this.#counts === null) return false;
+    await this.#counts.refresh();
+    const pages = await this.forEachPage(
+      (inPage) => `SELECT 1 FROM ${this.aliased}
+      WHERE ${inPage} AND ${VERDICT} = 'insert' AND ${this.#liveImage} IS NULL LIMIT 1`,
+    );
+    return pages.some(({ rows }) => rows.length > 0);
+  }
+
+  /** A span for each row that meets the condition. */
+  async singleRows(condition: string, order: readonly string[]): Promise<Span[]> {
+    const rows = await this.#session.rows<[bigint]>(
+      `SELECT ${NUMBER} FROM ${this.aliased} WHERE ${condition} ORDER BY ${order}`,
+    );
+    return rows.map(([number]) => ({ first: Number(number), last: Number(number) }));
+  }
+
   /** Keeps the rows that meet the condition from being written, and resolves with their number. */
   exclude(verdict: Verdict, cause: string, condition: string): Promise<number> {
     return this.change(
@@ -134,8 +153,8 @@ export class StagingTable {
   }
 
   /** Like `forEachPage`, but resolves with the number of changed rows. */
-  async change(statement: (inPage: string) => string): Promise<number> {
-    return changesIn(await this.forEachPage(statement));
+  async change(statement: (inPage: string) => string, spans?: readonly Span[]): Promise<number> {
+    return changesIn(await this.forEachPage(statement, spans));
   }
 
   /** `inPage` is a condition on the staged row. */

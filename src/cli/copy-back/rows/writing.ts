@@ -5,15 +5,21 @@ import { CommandFailed } from "../../failures.js";
 import { counted } from "../../format/counted.js";
 import { ShellError } from "../../sql/shell/answers.js";
 import { literal } from "../../sql/shell/literals.js";
-import { hasConflictClause } from "./definitions.js";
+import { hasConflictClause, mentions } from "./definitions.js";
 import { haveSameKey, imageOf, inMain, valuesOf } from "./expressions.js";
 import { type Plan, rowsIn, writtenTables } from "./plan.js";
+import type { Span } from "./selection.js";
 import type { Session } from "./session.js";
 import { LIVE, NUMBER, ROWID, SEEN, STAGED, type StagingTable, VERDICT } from "./staging-table.js";
 import { type Column, isSameName, named, type Table } from "./tables.js";
 
 /** Rows that have passed unique values along take a round each, while the lock is held. */
 const MAX_OVERWRITE_ROUNDS = 100;
+/** These rounds go row by row, in the order of the unique values, which undoes a shift such as `pos = pos - 1`. */
+const SWEEPS: Readonly<Record<number, Direction>> = { 5: "DESC", 6: "ASC" };
+const MAX_SWEPT_ROWS = 5000;
+
+type Direction = "ASC" | "DESC";
 
 /** The statements that bring the dropped tables back, without rows. */
 export async function creationsOf({ catalog }: Plan, backup: Session): Promise<string[]> {
@@ -48,6 +54,12 @@ export async function writeRows(live: Session, plan: Plan): Promise<void> {
     if ((await insert(staged.get(table)!)) !== rowsIn(plan, table, "insert"))
       throw new CommandFailed(`a trigger has kept rows out of ${table.name}: leave out --triggers`);
   }
+  for (const table of options.triggers ? tables : [])
+    if (await staged.get(table)!.lacksInserted())
+      throw new CommandFailed(
+        `a trigger changes the copied rows of ${table.name}, which has no usable key, ` +
+          "so a second run would copy them again: leave out --triggers",
+      );
   await live.run(silenced.map(({ sql }) => sql));
 }
 
@@ -105,13 +117,19 @@ async function overwrite(plan: Plan, tables: readonly Table[]): Promise<void> {
     for (const [table, count] of waiting) {
       options.onProgress({ text: `overwriting in ${table.name}` });
       const staging = staged.get(table)!;
-      const updated = await update(staging, `NOT (${obstacles.mustWait(staging)})`);
+      const sweep = count <= MAX_SWEPT_ROWS ? SWEEPS[round] : undefined;
+      const updated = await update(staging, `NOT (${obstacles.mustWait(staging)})`, sweep);
       isStuck &&= updated === 0;
       if (updated < count) waiting.set(table, count - updated);
       else waiting.delete(table);
     }
     if (waiting.size === 0 || (!isStuck && round < MAX_OVERWRITE_ROUNDS)) continue;
     const rows = [...waiting].map(([{ name }, count]) => `${counted(count, "row")} of ${name}`).join(" and ");
+    if (!isStuck)
+      throw new CommandFailed(
+        `overwriting ${rows} would hold the write lock for too long, because each needs the unique value of the next: ` +
+          "give them unused values first",
+      );
     const otherCause = options.triggers ? ". If a trigger changes or skips them, leave out --triggers" : "";
     throw new CommandFailed(
       `${rows} cannot be overwritten, because they have each other's unique values: ` +
@@ -136,7 +154,7 @@ function replacesLiveRow({ match }: StagingTable): string {
   return `${VERDICT} = 'overwrite' AND ${haveSameKey(LIVE, STAGED, match.key!)}`;
 }
 
-async function update(staging: StagingTable, condition: string): Promise<number> {
+async function update(staging: StagingTable, condition: string, sweep?: Direction): Promise<number> {
   const { table, stored } = staging.match;
   // Setting a key, even to the value that it has, makes SQLite search for the children of every row.
   const columns = await differingColumns(staging);
@@ -145,6 +163,22 @@ async function update(staging: StagingTable, condition: string): Promise<number>
     (inPage) => `UPDATE ${conflictClauseFor(table)} ${inMain(table)} AS ${LIVE}
     SET (${columns.map(({ name }) => quoted(name))}) = (${valuesOf(STAGED, columns)}) FROM ${staging.aliased}
     WHERE ${inPage} AND ${replacesLiveRow(staging)} AND ${SEEN} = ${imageOf(LIVE, stored)} AND ${condition}`,
+    sweep && (await waitingRows(staging, columns, sweep)),
+  );
+}
+
+function waitingRows(
+  staging: StagingTable,
+  differing: readonly Column[],
+  direction: Direction,
+): Promise<Span[]> {
+  const { table, stored } = staging.match;
+  const terms = table.uniques.flatMap((unique) => unique.terms);
+  const shifted = differing.filter(({ name }) => terms.some(({ sql }) => mentions(sql, name)));
+  return staging.singleRows(
+    `EXISTS (SELECT 1 FROM ${inMain(table)} AS ${LIVE}
+      WHERE ${replacesLiveRow(staging)} AND ${SEEN} = ${imageOf(LIVE, stored)})`,
+    [...valuesOf(STAGED, shifted), NUMBER].map((value) => `${value} ${direction}`),
   );
 }
 
