@@ -17,7 +17,7 @@ import { type Column, isSameName, named, type Table } from "./tables.js";
 const MAX_OVERWRITE_ROUNDS = 100;
 /** These rounds go row by row, in the order of the unique values, which undoes a shift such as `pos = pos - 1`. */
 const SWEEPS: Readonly<Record<number, Direction>> = { 5: "DESC", 6: "ASC" };
-const MAX_SWEPT_ROWS = 5000;
+const MAX_SWEPT_ROWS = 2000;
 
 type Direction = "ASC" | "DESC";
 
