@@ -1,5 +1,5 @@
-# Alert rules for Prometheus. They expect one job for each cluster, with "synod" in its name, because many metrics have
-# etcd's names. docs/operations.md says what to do.
+# Alert rules for Prometheus, for the etcd server and the database. They expect one job for each cluster, with "synod" in
+# its name, because many metrics have etcd's names. docs/operations.md and docs/production.md say what to do.
 groups:
   - name: synod
     rules:
@@ -32,10 +32,19 @@ groups:
         expr: >-
           sum by (job) (increase(etcd_server_proposals_failed_total{job=~".*synod.*"}[3m])) > 0
           and max by (job) (changes(etcd_server_proposals_applied_total{job=~".*synod.*"}[3m])) == 0
+          or sum by (job) (increase(synod_sql_errors_total{job=~".*synod.*", code=~"SQLITE_BUSY|OUTCOME_UNKNOWN"}[3m])) > 2
+          and max by (job) (changes(synod_applied_slot{job=~".*synod.*"}[3m])) == 0
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "Writes to {{ $labels.job }} fail, and none succeeds. Check the disks and the network."
+
+      - alert: SynodWriteLockHeld
+        expr: synod_sql_lock_held_seconds{job=~".*synod.*"} > 10
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "A transaction on {{ $labels.instance }} blocks all writers. `synod admin URL activity` shows it."
 
       - alert: SynodQuotaFull
         expr: >-
@@ -61,7 +70,7 @@ groups:
           summary: "{{ $labels.instance }} is down, or still waits for the other members."
 
       - alert: SynodNoLeader
-        expr: etcd_server_has_leader{job=~".*synod.*"} == 0
+        expr: etcd_server_has_leader{job=~".*synod.*"} == 0 or synod_has_leader{job=~".*synod.*"} == 0
         for: 1m
         labels: { severity: critical }
         annotations:
@@ -71,14 +80,16 @@ groups:
         # A cluster of one has no peers, and is left out.
         expr: >-
           max by (job) (synod_tolerated_failures{job=~".*synod.*"}) < 1
-          and on (job) etcd_network_peer_sent_bytes_total{job=~".*synod.*"}
+          and on (job) (etcd_network_peer_sent_bytes_total{job=~".*synod.*"} or synod_peer_sent_bytes_total{job=~".*synod.*"})
         for: 10m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.job }} stops if one more member fails. Start or replace those that are down."
 
       - alert: SynodLeaderChangesOften
-        expr: max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*synod.*"}[15m])) > 5
+        expr: >-
+          max by (job) (increase(etcd_server_leader_changes_seen_total{job=~".*synod.*"}[15m])) > 5
+          or sum by (job) (resets(synod_is_leader{job=~".*synod.*"}[15m])) > 5
         for: 5m
         labels: { severity: warning }
         annotations:
@@ -89,7 +100,7 @@ groups:
         for: 10m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has an alarm. Its log and `synod endpoint status` say which."
+          summary: "{{ $labels.instance }} has an alarm. Its log and its status say which."
 
       - alert: SynodStateDiverged
         expr: synod_fenced{job=~".*synod.*"} == 1
@@ -101,7 +112,7 @@ groups:
         expr: synod_out_of_space{job=~".*synod.*"} == 1
         labels: { severity: critical }
         annotations:
-          summary: "The disk of {{ $labels.instance }} is full. Free space, or delete keys and compact."
+          summary: "The disk of {{ $labels.instance }} is full. Free space, or enlarge it."
 
       - alert: SynodStoreNearlyFull
         # The limit is the quota, or without one the size of the store plus the free space.
@@ -128,7 +139,9 @@ groups:
           summary: "{{ $labels.instance }} refuses new data. Raise its memory limit, or delete keys and compact."
 
       - alert: SynodSlowDisk
-        expr: histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*synod.*"}[5m])) > 0.25
+        expr: >-
+          histogram_quantile(0.99, rate(etcd_disk_wal_fsync_duration_seconds_bucket{job=~".*synod.*"}[5m])) > 0.25
+          or histogram_quantile(0.99, rate(synod_log_sync_seconds_bucket{job=~".*synod.*"}[5m])) > 0.25
         for: 10m
         labels: { severity: warning }
         annotations:

@@ -25,7 +25,8 @@ x-replica: &replica
   security_opt: ["no-new-privileges:true"]
   mem_limit: 2g
   restart: unless-stopped
-  stop_grace_period: 15s
+  # A replica drains for up to 12 s, and then hands over its work.
+  stop_grace_period: 30s
 
 services:
   sql-1:

@@ -92,6 +92,7 @@ test("statements are measured, and slow ones are logged without their values", a
     /^synod_sql_errors_total\S+code="SQLITE_INTERRUPT"} 2$/m,
     /^synod_sql_lock_wait_seconds_count\S+ 1$/m,
     /^synod_sql_file_bytes\S+ 8192$/m,
+    /^synod_sql_lock_held_seconds\S+ 0$/m,
   ])
     assert.match(text, line);
 });

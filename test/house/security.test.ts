@@ -1,4 +1,4 @@
-// Every sentence of SECURITY.md, and every part of a cell of its table, has a test.
+// Every sentence of SECURITY.md, and every part of a cell of its tables, has a test.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { readText } from "../support/checkout.js";
@@ -23,17 +23,37 @@ const SECURING = inFile("test/system/securing")("Securing a cluster can be follo
 const EVERY_METHOD = matrix("every method is for anyone, for users or for root");
 const CERTIFICATE = weaknesses("CVE-2018-16886");
 const REVOKED = inFile("test/server/listener/revocation")("a revocation ends a watch");
+const sqlModel = inFile("test/system/cli/sql-threat-model");
+const ARCHIVE = sqlModel("the archive keeps a deleted row");
+const ROUTES = inFile("src/library/admin/routes")("admin rights");
+const SQL_ADMIN = inFile("test/system/cli/admin")("with synod sql serve, only the admin token");
+const NEEDS_TOKEN = inFile("src/sqlite/create-database/create-database.system")("the port needs the token");
+const READ_ONLY = inFile("src/database/connect-database")("token read-only");
+const ROTATION = inFile("test/system/cli/sql-service")("no call fails in a rolling restart");
+const ETCD_METRICS = inFile("test/server/listener/http")("HTTP/2 gives the same answers");
 
 /** It claims nothing that Synod does. */
 const ADVICE = null;
 
 /** By their first words, in the order of the page. */
 const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
-  "By default, Synod trusts everyone": [model("by default, anyone may")],
+  "By default, the etcd server trusts everyone": [model("by default, anyone may")],
   "It listens only on localhost": [inFile("src/cli/serve/serve-plan")("without settings, a single member")],
   "This page is about": [SECURING],
   "Please report": ADVICE,
   "Fixes go into": ADVICE,
+
+  "plain TCP": [peers("a cluster can change to TLS")],
+  "the servers refuse that": [inFile("src/cli/sql/server/plan")("no setting for a cluster")],
+  "give the members": [peers("without TLS"), discovery("a cluster forms, grows")],
+  "no TLS and no login": [model("by default, anyone may")],
+  "turn on both": [SECURING],
+  "needs a token": [sqlModel("it does not start without"), NEEDS_TOKEN],
+  "add TLS": [inFile("test/system/cli/sql-server")("it serves TLS")],
+  "needs the admin token": [ROUTES],
+  "set its option tls": [inFile("test/system/objects-admin-port")("a replica takes the port over")],
+  "asks for no token": [ARCHIVE, ETCD_METRICS],
+  "keep it on a private network": ADVICE,
 
   "read or change traffic": [model("with TLS a relay sees no value"), peers("without TLS")],
   "drop and delay it": [inFile("verify/sim/runs/run.search")("five seeds run without a violation")],
@@ -61,7 +81,18 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "Using a simple token extends it": [logins("a simple token ends unless it is used")],
   "use it once it is in --client-crl-file": [REVOKED, CERTIFICATE],
   "act as that user until then": [CERTIFICATE],
-  "read the files of the data directory or backups": [
+  "run SQL": [NEEDS_TOKEN, ROUTES, ARCHIVE],
+  "ask the probes": [ROUTES],
+  "change data, take the write lock": [READ_ONLY],
+  "download a backup": [ROUTES],
+  "read every table": [READ_ONLY, ROUTES],
+  "see or kill": [ROUTES, SQL_ADMIN],
+  "go on once the token": [inFile("src/database/port")("token removed"), ROTATION],
+  "keep using it": [ROTATION],
+  "query or change data": [ROUTES, ARCHIVE, ETCD_METRICS],
+  "see the metrics": [ROUTES, ARCHIVE, ETCD_METRICS],
+  "read the files of the data directory": [
+    ARCHIVE,
     snapshot("everything in a data directory is private"),
     snapshot("the status of a backup"),
     inFile("src/server/backup/backup-directory.system")("keeps the newest backups"),
@@ -80,22 +111,28 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "Paxos tolerates": [inFile("test/system/cluster/faults")("kill -9 of the"), model("the leader believes")],
   "The same holds": [inFile("src/library/node/discovery-ports.system")("replicas whose certificate")],
   "Whoever can write": [SECURING],
-  "Whoever can read": [snapshot("a stopped member can be saved")],
+  "Whoever can read a data directory": [snapshot("a stopped member can be saved")],
   "They are not encrypted": [model("a backup shows keys")],
   "auth disable and auth enable": [model("a backup shows keys"), logins("a token ends with its user")],
   "Reading an": [inFile("src/library/node/backup/places")("each recipient can read")],
-  "The backup that you restore": [
+  "Whoever can read the archive": [ARCHIVE],
+  "It also has data": [ARCHIVE],
+  "It is encrypted if": [
+    ARCHIVE,
+    inFile("src/library/node/backup/archive/piece-format")("the name of a piece"),
+  ],
+  "The backup or archive that you restore": [
     inFile("test/format/released.system")("a backup of * keeps its keys, its users"),
   ],
   "Its checksums": [backup("any changed byte"), backup("a change is not detected")],
-  "Whoever has the token": [
-    inFile("src/sqlite/create-database/create-database.system")("the port needs the token"),
-  ],
+  "Let only the members": ADVICE,
+  "Whoever has a full token": [NEEDS_TOKEN],
   "It reaches no file": [inFile("test/system/sqlite-endless")("a statement that never ends")],
-  "Whoever has an admin token": [inFile("src/library/admin/routes")("admin rights")],
+  "Whoever has an admin token": [ROUTES],
   "It can download all data": [inFile("test/system/cli/admin")("an operator finds and kills")],
+  "synod sql serve refuses": [SQL_ADMIN],
   "The keys that vouch": [logins("JWT: only the configured method and key"), CERTIFICATE],
-  "A member that starts": [catchUp("a member that has missed"), catchUp("a member that joins")],
+  "A member of the etcd server": [catchUp("a member that has missed"), catchUp("a member that joins")],
   "Until then": [catchUp("a member that has missed")],
   "One that is cut off": [catchUp("once it has caught up")],
   "A voter that has never": [catchUp("a voter that has never")],
@@ -109,7 +146,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "TLS comes from Node.js": ADVICE,
 };
 
-/** Headings, commands, and the table's first row and column claim nothing. */
+/** Headings, commands, and a table's first row and column claim nothing. */
 function claimsOf(page: string): string[] {
   return page
     .replace(/^```[\s\S]*?^```|^#.*|^\|.*\n\|-.*/gm, "")

@@ -59,6 +59,19 @@ tests:
 
   - interval: 1m
     input_series:
+      - { series: 'synod_sql_lock_held_seconds{job="synod", instance="a"}', values: 0+60x30 }
+      - { series: 'synod_sql_lock_held_seconds{job="synod-busy", instance="b"}', values: 2x30 }
+      - { series: 'synod_sql_lock_held_seconds{job="synod-once", instance="c"}', values: 0x19 30 0x10 }
+    alert_rule_test:
+      - alertname: SynodWriteLockHeld
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, instance: a, severity: critical }
+            exp_annotations:
+              summary: "A transaction on a blocks all writers. `synod admin URL activity` shows it."
+
+  - interval: 1m
+    input_series:
       - { series: 'synod_quota_used_bytes{job="synod", instance="a"}', values: 100x30 }
       - { series: 'etcd_server_quota_backend_bytes{job="synod", instance="a"}', values: 100x30 }
       - { series: 'synod_quota_used_bytes{job="synod-roomy", instance="b"}', values: 99x30 }
@@ -149,7 +162,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: { job: synod, instance: a, severity: warning }
-            exp_annotations: { summary: "a has an alarm. Its log and `synod endpoint status` say which." }
+            exp_annotations: { summary: "a has an alarm. Its log and its status say which." }
 
   - interval: 1m
     input_series:
@@ -173,7 +186,7 @@ tests:
         eval_time: 20m
         exp_alerts:
           - exp_labels: { job: synod, instance: a, severity: critical }
-            exp_annotations: { summary: "The disk of a is full. Free space, or delete keys and compact." }
+            exp_annotations: { summary: "The disk of a is full. Free space, or enlarge it." }
 
   - interval: 1m
     input_series:

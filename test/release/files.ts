@@ -21,6 +21,9 @@ const dashboard = JSON.parse(readText("deploy/dashboard.json")) as {
 };
 const queries = dashboard.panels.flatMap(({ targets }) => targets.map(({ expr }) => expr));
 
+/** `prometheus.ts` sees the alerts with these metrics fire. */
+const OF_THE_DATABASE = /^synod_(?:sql_|has_leader|is_leader|applied_slot|peer_sent|log_sync)/;
+
 /** Restores, waits for the member as systemd does, reads a key, and stops it. Node.js has no such sockets. */
 const SUPERVISOR = `
 import socket, subprocess, sys
@@ -146,7 +149,7 @@ describe("a real cluster", () => {
       ...text.matchAll(/\b((?:etcd|synod|grpc_server|process|nodejs)_\w+)(\{[^}]*)?/g),
     ]);
     assert.ok(used.length > 40);
-    for (const [, name, selector = ""] of used) {
+    for (const [, name, selector = ""] of used.filter(([, each]) => !OF_THE_DATABASE.test(each!))) {
       const line = lines.find((each) => each.startsWith(`${name} `) || each.startsWith(`${name}{`));
       assert.ok(line, `no metric ${name}`);
       const labels = [...selector.matchAll(/(\w+)[=!]/g)].map(([, label]) => label!);

@@ -2,31 +2,19 @@
 
 import assert from "node:assert/strict";
 import { connect, createServer } from "node:net";
-import { join } from "node:path";
 import { pipeline } from "node:stream";
-import { after, before, describe, test } from "node:test";
+import { after, describe, test } from "node:test";
 import { generateIdentity, identityToRecipient } from "age-encryption";
 import { AwsClient } from "aws4fetch";
 import { parse } from "yaml";
-import { daysFromNow, makeAuthority } from "../../src/transport/tls/certificates-for-tests.js";
-import { makeCertificate } from "../../src/transport/tls/make-certificate.js";
-import { Apiserver, findKubernetes } from "../programs/kubernetes/apiserver.js";
 import { startS3 } from "../programs/weed.js";
 import { ROOT, readText } from "../support/checkout.js";
-import { run, start } from "../support/process.js";
-import { RealCluster } from "../support/real-cluster.js";
+import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
-import { BRIDGE_ADDRESS, Network } from "./support/containers.js";
-import { buildImage } from "./support/image.js";
-import { Kubelet } from "./support/kubelet.js";
-import { outputOf, tool, UNPACKED, VERSION } from "./support/release.js";
+import { BACKUPS, CHART, env, helm, IMAGE, NAMESPACE, set, startKubernetes } from "./support/chart.js";
+import { BRIDGE_ADDRESS } from "./support/containers.js";
+import { outputOf, tool, VERSION } from "./support/release.js";
 
-const CHART = join(UNPACKED, "deploy/helm/synod");
-const NAMESPACE = "store";
-const DOMAIN = `synod-peers.${NAMESPACE}.svc.cluster.local`;
-const CONTROLLERS = "statefulset,serviceaccount,disruption,garbagecollector,pvc-protection";
-const IMAGE = "image.repository=synod";
-const BACKUPS = "backup.volume.persistentVolumeClaim.claimName=backups";
 const WITH_TLS = [
   IMAGE,
   BACKUPS,
@@ -34,10 +22,6 @@ const WITH_TLS = [
   "clients.tlsSecret=clients",
   "clients.requireCertificate=true",
 ];
-
-const env = { HOME: scratchFolder(), KUBECONFIG: "/dev/null" };
-const set = (values: readonly string[]): string[] => values.flatMap((value) => ["--set", value]);
-const helm = (...args: string[]) => outputOf(tool("helm"), [...args, "--namespace", NAMESPACE], { env });
 
 test("the chart has the package's version, and helm lint finds nothing", async () => {
   const { version, appVersion } = parse(readText("deploy/helm/synod/Chart.yaml"));
@@ -93,15 +77,12 @@ test("backups go to an object store, and only the restore gets the secret key", 
   assert.deepEqual([pod.serviceAccountName, rescue.serviceAccountName], ["own", "own"]);
 });
 
-describe("installed", () => {
-  let store: RealCluster;
-  let api: Apiserver;
-  let kubelet: Kubelet;
+describe("installed", async () => {
+  const { api, kubelet, kubectl, uids, ready, close } = await startKubernetes();
+  after(close);
   /** Each step writes a key, and expects those of all earlier steps on every member. */
   const keys: string[] = [];
 
-  const kubectl = (args: string, object?: unknown) =>
-    api.kubectl(["-n", NAMESPACE, ...args.split(" ")], object);
   const exec = (pod: number, ...command: string[]) =>
     kubelet.pods
       .get(`synod-${pod}`)!
@@ -109,16 +90,6 @@ describe("installed", () => {
       .succeeded();
   const synod = (pod: number, args: string) =>
     exec(pod, "synod", "--command-timeout=60s", ...args.split(" "));
-  const uids = (): string[] => [...kubelet.pods.values()].map(({ object }) => object.metadata.uid);
-  /** Waits for so many pods that are ready, and not among `gone`. */
-  const ready = (count: number, gone: readonly string[] = []) =>
-    kubelet.runUntil(
-      () =>
-        kubelet.pods.size === count &&
-        [...kubelet.pods.values()].every(
-          ({ isReady, object }) => isReady && !gone.includes(object.metadata.uid),
-        ),
-    );
 
   async function check(count: number, key: string): Promise<void> {
     const pods = Array.from({ length: count }, (_, i) => i);
@@ -142,56 +113,6 @@ describe("installed", () => {
     });
   }
 
-  before(async () => {
-    store = await RealCluster.start(1);
-    const flags = ["--enable-priority-and-fairness=false"];
-    const [image, network] = await Promise.all([buildImage(), Network.create()]);
-    api = await Apiserver.start([`http://${store.endpoint(0)}`], flags);
-    env.KUBECONFIG = await api.kubeconfig();
-    const alone = ["--leader-elect=false", "--secure-port=0", "--kube-api-qps=200", "--kube-api-burst=200"];
-    start(findKubernetes("kube-controller-manager"), [
-      `--kubeconfig=${env.KUBECONFIG}`,
-      `--controllers=${CONTROLLERS}`,
-      ...alone,
-    ]);
-    kubelet = new Kubelet(api, NAMESPACE, network, image);
-
-    const secret = (name: string, stringData: object) => ({
-      apiVersion: "v1",
-      kind: "Secret",
-      metadata: { name },
-      stringData,
-    });
-    const certificate = async (name: string, hosts: string[]) => {
-      const issuer = await makeAuthority(`CA of ${name}`);
-      const usages = ["server", "client"] as const;
-      const { cert, key } = await makeCertificate({
-        commonName: name,
-        hosts,
-        usages,
-        issuer,
-        notAfter: daysFromNow(1),
-      });
-      return secret(name, { "tls.crt": cert, "tls.key": key, "ca.crt": issuer.cert });
-    };
-    const labels = { "pod-security.kubernetes.io/enforce": "restricted" };
-    const claim = { accessModes: ["ReadWriteMany"], resources: { requests: { storage: "1Gi" } } };
-    const items = [
-      { apiVersion: "v1", kind: "Namespace", metadata: { name: NAMESPACE, labels } },
-      { apiVersion: "v1", kind: "PersistentVolumeClaim", metadata: { name: "backups" }, spec: claim },
-      secret("shared", { secret: "a secret that is long enough" }),
-      await certificate("peers", [DOMAIN, `*.${DOMAIN}`]),
-      await certificate("clients", [`synod.${NAMESPACE}.svc.cluster.local`, `*.${DOMAIN}`]),
-    ];
-    await kubectl("create --validate=false -f -", { apiVersion: "v1", kind: "List", items });
-  });
-
-  after(async () => {
-    await Promise.all([...(kubelet?.pods.values() ?? [])].map(({ container }) => container.stop("SIGKILL")));
-    await api?.stop();
-    await store?.close();
-  });
-
   test("first start with the chart of 0.3.0, with TLS, in a namespace that allows only restricted pods", async () => {
     const old = scratchFolder();
     await outputOf("sh", ["-c", 'git archive 2585bf1:deploy/helm/synod | tar -xC "$0"', old], { cwd: ROOT });
@@ -204,6 +125,13 @@ describe("installed", () => {
       const { status } = JSON.parse((await api.request("GET", budget)).body);
       return status.currentHealthy === 3 && status.disruptionsAllowed === 1;
     });
+  });
+
+  test("it cannot become a database", async () => {
+    await assert.rejects(
+      helm("upgrade", "synod", CHART, "--reuse-values", ...set(["product=sql"])),
+      /has product=etcd/,
+    );
   });
 
   test("a pod that has lost its volume takes its old place", async () => {

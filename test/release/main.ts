@@ -9,7 +9,7 @@ import { start } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 
 /** They run at the same time, because they often wait. */
-const PARTS = ["kubernetes", "walk", "compose", "memory", "archive", "files"];
+const PARTS = ["kubernetes", "kubernetes-sql", "prometheus", "walk", "compose", "memory", "archive", "files"];
 /** The nightly run has the others. */
 const QUICK_PARTS = ["walk", "archive", "files"];
 const USAGE = `npm run test:release -- [--quick] [PART...]

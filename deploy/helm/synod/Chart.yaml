@@ -1,6 +1,6 @@
 apiVersion: v2
 name: synod
-description: A cluster of Synod, a durable key-value store with etcd's v3 API
+description: A cluster of Synod, as a key-value store with etcd's v3 API or as a replicated SQLite database
 type: application
 version: 0.7.0
 appVersion: 0.7.0

@@ -1,5 +1,21 @@
 # docs/deploying.md shows how to use these.
 
+# etcd for the etcd server, or sql for the database. A release cannot change it.
+product: etcd
+
+# Only for the database.
+sql:
+  # Required: a secret whose key `tokens` has the tokens of clients, one on each line. A change needs no restart.
+  tokenSecret: ""
+  # Required: a secret whose key `token` has another token, for `synod admin`. After a change, restart the pods.
+  adminTokenSecret: ""
+  # A pod that is stopped still serves for the first time, and open transactions then get the second. The grace period
+  # is 15 s longer than both.
+  shutdownDelaySeconds: 5
+  shutdownTimeoutSeconds: 10
+  # To lower `replicas`, remove the last pods with `synod admin URL remove-member`, and give the new number here too.
+  shrunkTo: ""
+
 image:
   # Required: where you have pushed the image of deploy/Dockerfile.
   repository: ""
@@ -8,9 +24,10 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# A change also restarts the pods, one at a time. Before you lower it, run `synod member shrink N`.
+# A change also restarts the pods, one at a time. Before you lower it, run `synod member shrink N`, or see sql.shrunkTo.
 replicas: 3
 clusterDomain: cluster.local
+# This value and the next are only for the etcd server.
 # Members with different tokens refuse each other, and each other's volumes. The default is the token of the running
 # release, or else NAME.NAMESPACE. Volumes from the chart of 0.3.0 have synod-cluster.
 clusterToken: ""
@@ -29,7 +46,7 @@ clients:
   # A secret with tls.crt, tls.key and ca.crt. The certificate has the names that clients use, such as
   # NAME.NAMESPACE.svc, and *.NAME-peers.NAMESPACE.svc.cluster.local. Without it, clients use no TLS.
   tlsSecret: ""
-  # Clients need a certificate from that CA, and its common name is their user.
+  # Only for the etcd server: clients need a certificate from that CA, and its common name is their user.
   requireCertificate: false
 
 persistence:
@@ -57,7 +74,7 @@ backup:
   logInterval: ""
 
 # With replicas=0: the claim of a surviving member. A pod saves its data beside the backups, as CLAIM.snap, or as
-# CLAIM.snap.age with backup.recipients.
+# CLAIM.snap.age with backup.recipients. For the database, it saves to backup.volume.
 rescueClaim: ""
 
 # Creates the cluster from a backup, on empty volumes. Volumes that were restored from it stay as they are, and those with
@@ -67,11 +84,11 @@ restore:
   file: ""
   # For an encrypted backup: a secret whose key `identity` has the file from age-keygen. The members do not see it.
   identitySecret: ""
-  # An earlier revision in that backup; empty for its newest.
+  # Only for the etcd server: an earlier revision in that backup; empty for its newest.
   revision: ""
   bumpRevision: "1000000000"
 
-# Further flags of `synod serve`, such as --quota-backend-bytes=4000000000.
+# Further flags of `synod serve` or `synod sql serve`, such as --log-level=debug.
 extraArgs: []
 
 resources:

@@ -110,6 +110,9 @@ export interface SqlMeasurements {
   /** It is null while the replica has no file to read. */
   readonly fileBytes: number | null;
   readonly archiveAgeMs: number | undefined;
+  readonly lockHeldMs: number;
+  /** It is null while no backup is scheduled. */
+  readonly backups: { readonly lastAt: number; readonly intervalMs: number } | null;
 }
 
 export interface CallsToProgram extends ProgramCalls {

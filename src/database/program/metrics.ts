@@ -45,6 +45,8 @@ class MeasuredDatabase {
     counts: new Observations().counts,
     fileBytes: null,
     archiveAgeMs: undefined,
+    lockHeldMs: 0,
+    backups: null,
   };
 
   constructor({ replica, quickReads }: ProgramSide) {
@@ -102,6 +104,21 @@ class Fleet {
     scrapedMetric("synod_sql_file_bytes", "Size of the database, with its free pages.", "gauge", () =>
       this.#each(({ ofReplica }) => ofReplica.fileBytes!, this.#open.filter(hasFile)),
     ),
+    scrapedMetric(
+      "synod_sql_lock_held_seconds",
+      "For how long this replica has kept other writers out; 0 if it does not.",
+      "gauge",
+      () => this.#each(({ ofReplica }) => ofReplica.lockHeldMs / 1000),
+    ),
+    scrapedMetric(
+      "synod_backup_last_success_timestamp_seconds",
+      "Time of the cluster's last verified backup, whichever replica took it; 0 if none is known.",
+      "gauge",
+      () => this.#each(({ ofReplica }) => ofReplica.backups!.lastAt / 1000, this.#open.filter(hasBackups)),
+    ),
+    scrapedMetric("synod_backup_interval_seconds", "Time between scheduled backups.", "gauge", () =>
+      this.#each(({ ofReplica }) => ofReplica.backups!.intervalMs / 1000, this.#open.filter(hasBackups)),
+    ),
   ].map((metric) =>
     afterRefresh(metric, () => Promise.all(this.#open.map((database) => database.refresh()))),
   );
@@ -120,6 +137,10 @@ class Fleet {
       return { labels: { cluster: clusterId, replica: String(id) }, value: read(database) };
     });
   }
+}
+
+function hasBackups({ ofReplica }: MeasuredDatabase): boolean {
+  return ofReplica.backups !== null;
 }
 
 function hasFile({ ofReplica }: MeasuredDatabase): boolean {

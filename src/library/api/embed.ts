@@ -151,7 +151,13 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
 export interface EmbeddedParts {
   readonly measurements: () => ReplicaMeasurements;
   readonly backups?:
-    | { alarms(): string[]; stop(): Promise<void>; archiveAgeMs?(): number | undefined; lastAt?(): number }
+    | {
+        alarms(): string[];
+        stop(): Promise<void>;
+        archiveAgeMs?(): number | undefined;
+        lastAt?(): number;
+        intervalMs?(): number | undefined;
+      }
     | undefined;
 }
 

@@ -40,7 +40,11 @@ export function embeddedBackups<C, R, Q, A>(
   owner: () => Pick<BackupOwner, "dataDir" | "ledger">,
   snapshot: BackupPorts["snapshot"],
   medium?: BackupMedium,
-): Pick<ScheduledBackups, "alarms" | "stop"> & { archiveAgeMs(): number | undefined; lastAt(): number } {
+): Pick<ScheduledBackups, "alarms" | "stop"> & {
+  archiveAgeMs(): number | undefined;
+  lastAt(): number;
+  intervalMs(): number | undefined;
+} {
   let backups: ScheduledBackups | undefined;
   let isStopped = false;
   const warn = (text: string): void => replica.report(text);
@@ -80,6 +84,7 @@ export function embeddedBackups<C, R, Q, A>(
     alarms: () => backups?.alarms() ?? [],
     archiveAgeMs: () => backups?.archiveAgeMs,
     lastAt: () => backups?.lastAt ?? 0,
+    intervalMs: () => backups?.intervalMs,
     stop,
   };
 }

@@ -9,7 +9,8 @@ import { GrpcTransport } from "./listener/grpc-transport.js";
 import { HttpFace } from "./listener/http.js";
 import { ClientPort, type ListenAddress } from "./listener/port.js";
 import { NO_ROUTES, Routes } from "./listener/routes.js";
-import { type CertificateExpiry, Metrics } from "./metrics/metrics.js";
+import type { CertificateExpiry } from "./metrics/certificate-metrics.js";
+import { Metrics } from "./metrics/metrics.js";
 
 export type { ListenAddress } from "./listener/port.js";
 

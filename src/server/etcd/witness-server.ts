@@ -7,7 +7,7 @@ import { HttpFace } from "./listener/http.js";
 import { ClientPort } from "./listener/port.js";
 import { JSON_TYPE, type Reply, TEXT_TYPE, unhealthy } from "./listener/probes.js";
 import { targetOf } from "./listener/target.js";
-import { addCertificateMetrics } from "./metrics/metrics.js";
+import { addCertificateMetrics } from "./metrics/certificate-metrics.js";
 import { addProcessMetrics } from "./metrics/process-metrics.js";
 import { ScrapedMetrics } from "./metrics/scraped-metrics.js";
 import type { EtcdServer, ServerOptions } from "./server.js";

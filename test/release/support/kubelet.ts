@@ -1,7 +1,7 @@
 // Stands in for the kubelet, the storage and the name server of a Kubernetes cluster: runs the pods that the real
 // controllers create, probes them, and reports which are ready. A pod that ends is not started again.
 import assert from "node:assert/strict";
-import { chmodSync, chownSync, mkdirSync, writeFileSync } from "node:fs";
+import { chmodSync, chownSync, mkdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Apiserver } from "../../programs/kubernetes/apiserver.js";
@@ -24,6 +24,7 @@ interface Probe {
 }
 
 interface PodContainer {
+  readonly command?: string[];
   readonly args: readonly string[];
   readonly env: readonly { name: string; value?: string; valueFrom?: { fieldRef: { fieldPath: string } } }[];
   readonly envFrom?: readonly { readonly secretRef: { readonly name: string } }[];
@@ -76,6 +77,8 @@ export class Kubelet {
   readonly #image: Image;
   /** The folder of each claim, by its uid. */
   readonly #claims = new Map<string, string>();
+  /** The name of the secret in each folder. */
+  readonly #secrets = new Map<string, string>();
 
   constructor(api: Apiserver, namespace: string, network: Network, image: Image) {
     this.#api = api;
@@ -91,6 +94,11 @@ export class Kubelet {
       if (await isDone()) return;
       assert.ok(performance.now() < end, `waited for ${isDone}\n${this.logs}`);
     }
+  }
+
+  /** Brings the present content of the secrets to the running pods. */
+  async updateSecrets(): Promise<void> {
+    for (const [folder, name] of this.#secrets) await this.#writeSecret(name, folder);
   }
 
   get logs(): string {
@@ -131,7 +139,7 @@ export class Kubelet {
       for (const { secretRef } of container.envFrom ?? [])
         for (const [name, base64] of await this.#secret(secretRef.name)) env[name] = atob(base64);
       return new Container(this.#network, {
-        image: this.#image,
+        image: { ...this.#image, entrypoint: container.command ?? this.#image.entrypoint },
         address,
         ...specOf(object, container, folders, env),
       });
@@ -167,9 +175,16 @@ export class Kubelet {
     }
     const folder = fresh();
     if (secret === undefined) return folder;
-    for (const [name, base64] of await this.#secret(secret.secretName))
-      writeFileSync(join(folder, name), base64, "base64");
+    this.#secrets.set(folder, secret.secretName);
+    await this.#writeSecret(secret.secretName, folder);
     return folder;
+  }
+
+  async #writeSecret(name: string, folder: string): Promise<void> {
+    for (const [key, base64] of await this.#secret(name)) {
+      writeFileSync(join(folder, ".new"), base64, "base64");
+      renameSync(join(folder, ".new"), join(folder, key));
+    }
   }
 
   async #secret(name: string): Promise<[key: string, base64: string][]> {

@@ -19,6 +19,7 @@ const SOURCES = {
   bwrap: "Debian's bubblewrap",
   "docker-compose": "conda-forge's docker-compose",
   helm: "conda-forge's kubernetes-helm",
+  prometheus: "Debian's prometheus",
   promtool: "Debian's prometheus",
   "systemd-analyze": "Debian's systemd",
 };

@@ -32,6 +32,15 @@ set none. Without access to the cluster, as in `helm template`, `lookup` finds n
 {{ .Values.persistence.name | default "data" }}
 {{- end -}}
 
+{{/* Empty for the etcd server. */}}
+{{- define "synod.isSql" -}}
+{{- if eq (toString .Values.product) "sql" }}true{{ end -}}
+{{- end -}}
+
+{{- define "synod.clientPort" -}}
+{{- if include "synod.isSql" . }}8080{{ else }}2379{{ end -}}
+{{- end -}}
+
 {{/* Where backups go, without a slash at the end. Empty if there are none. */}}
 {{- define "synod.backups" -}}
 {{ .Values.backup.url | default (ternary "" "/var/backups/synod" (empty .Values.backup.volume)) | trimSuffix "/" }}
@@ -65,6 +74,11 @@ volumeMounts:
   {{- if .Values.clients.tlsSecret }}
   - { name: clients, mountPath: /etc/synod/clients, readOnly: true }
   {{- end }}
+  {{- if include "synod.isSql" . }}
+  {{- /* With subPath, a change of the secret would not reach the pod. */}}
+  - { name: tokens, mountPath: /etc/synod/tokens, readOnly: true }
+  - { name: admin, mountPath: /etc/synod/admin, readOnly: true }
+  {{- end }}
   {{- if .Values.backup.volume }}
   - { name: backups, mountPath: /var/backups/synod }
   {{- end }}
@@ -93,6 +107,14 @@ env:
   secret:
     secretName: {{ . }}
 {{- end }}
+{{- if include "synod.isSql" . }}
+- name: tokens
+  secret:
+    secretName: {{ quote .Values.sql.tokenSecret }}
+- name: admin
+  secret:
+    secretName: {{ quote .Values.sql.adminTokenSecret }}
+{{- end }}
 {{- if and .Values.restore.file .Values.restore.identitySecret }}
 - name: identity
   secret:
@@ -105,6 +127,21 @@ env:
 {{- end -}}
 
 {{- define "synod.check" -}}
+{{- $product := .Values.product | default "etcd" -}}
+{{- if not (has $product (list "etcd" "sql")) -}}
+{{- fail "product must be etcd or sql" -}}
+{{- end -}}
+{{- with lookup "apps/v1" "StatefulSet" .Release.Namespace (include "synod.name" .) -}}
+{{- $running := dig "metadata" "labels" "app.kubernetes.io/component" "" (first .spec.volumeClaimTemplates) | eq "sql" | ternary "sql" "etcd" -}}
+{{- if ne $running $product -}}
+{{- fail (printf "this release has product=%s, and no other can read its volumes: keep that value, or install another release" $running) -}}
+{{- end -}}
+{{- end -}}
+{{- if include "synod.isSql" . -}}
+{{- include "synod.checkSql" . -}}
+{{- else if or (.Values.sql).tokenSecret (.Values.sql).adminTokenSecret -}}
+{{- fail "the etcd server would ignore the tokens, and let everyone in: set product=sql" -}}
+{{- end -}}
 {{- if not .Values.image.repository -}}
 {{- fail "set image.repository to where you have pushed the image of deploy/Dockerfile" -}}
 {{- end -}}

@@ -23,7 +23,7 @@ spec:
       args:
         - snapshot
         - save
-        - "{{ include "synod.backups" . }}/{{ .Values.rescueClaim }}.snap{{ if .Values.backup.recipients }}.age{{ end }}"
+        - "{{ if include "synod.isSql" . }}/var/backups/synod{{ else }}{{ include "synod.backups" . }}{{ end }}/{{ .Values.rescueClaim }}.snap{{ if .Values.backup.recipients }}.age{{ end }}"
         {{- with .Values.backup.recipients }}
         - --recipient={{ join "," . }}
         {{- end }}

@@ -7,7 +7,7 @@ metadata:
 spec:
   selector: {{- include "synod.selector" . | nindent 4 }}
   ports:
-    - { name: client, port: 2379, targetPort: client }
+    - { name: client, port: {{ include "synod.clientPort" . }}, targetPort: client }
 ---
 # For members, which have to find each other before they can be ready, and for Prometheus.
 apiVersion: v1
@@ -17,9 +17,10 @@ metadata:
   labels: {{- include "synod.labels" . | nindent 4 }}
 spec:
   clusterIP: None
+  {{- /* This also keeps the name of a pod while it drains. */}}
   publishNotReadyAddresses: true
   selector: {{- include "synod.selector" . | nindent 4 }}
   ports:
-    - { name: client, port: 2379, targetPort: client }
+    - { name: client, port: {{ include "synod.clientPort" . }}, targetPort: client }
     - { name: peer, port: 2380, targetPort: peer }
     - { name: metrics, port: 2381, targetPort: metrics }

@@ -1,6 +1,8 @@
 {{- include "synod.check" . -}}
 {{- $name := include "synod.name" . -}}
 {{- $domain := include "synod.domain" . -}}
+{{- $isSql := include "synod.isSql" . -}}
+{{- $clientPort := include "synod.clientPort" . -}}
 {{- $token := printf "--initial-cluster-token=%s" (include "synod.token" .) | quote -}}
 {{- $peerScheme := ternary "http" "https" (empty .Values.peers.tlsSecret) -}}
 {{- $clientScheme := ternary "http" "https" (empty .Values.clients.tlsSecret) -}}
@@ -33,6 +35,9 @@ spec:
       automountServiceAccountToken: false
       # A service named synod would add variables that look like settings.
       enableServiceLinks: false
+      {{- if $isSql }}
+      terminationGracePeriodSeconds: {{ add .Values.sql.shutdownDelaySeconds .Values.sql.shutdownTimeoutSeconds 15 }}
+      {{- end }}
       securityContext: {{- toYaml .Values.podSecurityContext | nindent 8 }}
       {{- with .Values.image.pullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
@@ -60,9 +65,18 @@ spec:
       initContainers:
         - name: restore
           {{- include "synod.container" (dict "Values" .Values "Chart" .Chart "isRestore" true) | nindent 10 }}
+          {{- if $isSql }}
+          command:
+            - sh
+            - -ec
+            - | {{- include "synod.restoreSql" . | nindent 14 }}
+            - restore
+          args:
+          {{- else }}
           args:
             - snapshot
             - restore
+          {{- end }}
             {{- if hasPrefix "s3://" .Values.restore.file }}
             - {{ quote .Values.restore.file }}
             {{- else }}
@@ -71,6 +85,7 @@ spec:
             {{- if .Values.restore.identitySecret }}
             - --identity=/etc/synod/restore/identity
             {{- end }}
+            {{- if not $isSql }}
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/synod/data
             - {{ $token }}
@@ -81,10 +96,24 @@ spec:
             {{- with .Values.restore.revision }}
             - --revision={{ int64 . }}
             {{- end }}
+            {{- end }}
       {{- end }}
       containers:
         - name: synod
           {{- include "synod.container" . | nindent 10 }}
+          {{- if $isSql }}
+            # As variables, these also serve commands such as `kubectl exec POD -- synod sql URL`.
+            - { name: SYNOD_TOKEN_FILE, value: /etc/synod/tokens/tokens }
+            - { name: SYNOD_ADMIN_TOKEN_FILE, value: /etc/synod/admin/token }
+            {{- if .Values.clients.tlsSecret }}
+            - { name: SYNOD_CACERT, value: /etc/synod/clients/ca.crt }
+            {{- end }}
+          args:
+            - sql
+            - serve
+            - --shutdown-delay={{ .Values.sql.shutdownDelaySeconds }}s
+            - --shutdown-timeout={{ .Values.sql.shutdownTimeoutSeconds }}s
+          {{- else }}
             {{- with .Values.keepHistory }}
             # With etcd's prefix it is only a default, which extraArgs override.
             - { name: ETCD_AUTO_COMPACTION_RETENTION, value: {{ quote . }} }
@@ -101,15 +130,18 @@ spec:
             {{- end }}
           args:
             - serve
+          {{- end }}
             - --name=$(POD_NAME)
             - --data-dir=/var/lib/synod/data
+            {{- if not $isSql }}
             - {{ $token }}
+            {{- end }}
             - --discover={{ $domain }}
             - --cluster-size={{ .Values.replicas }}
             - --listen-peer-urls={{ $peerScheme }}://0.0.0.0:2380
             - --initial-advertise-peer-urls={{ $peerScheme }}://$(POD_NAME).{{ $domain }}:2380
-            - --listen-client-urls={{ $clientScheme }}://0.0.0.0:2379
-            - --advertise-client-urls={{ $clientScheme }}://$(POD_NAME).{{ $domain }}:2379
+            - --listen-client-urls={{ $clientScheme }}://0.0.0.0:{{ $clientPort }}
+            - --advertise-client-urls={{ $clientScheme }}://$(POD_NAME).{{ $domain }}:{{ $clientPort }}
             - --listen-metrics-urls=http://0.0.0.0:2381
             {{- if .Values.peers.tlsSecret }}
             - --peer-cert-file=/etc/synod/peers/tls.crt
@@ -141,7 +173,7 @@ spec:
             - {{ quote . }}
             {{- end }}
           ports:
-            - { name: client, containerPort: 2379 }
+            - { name: client, containerPort: {{ $clientPort }} }
             - { name: peer, containerPort: 2380 }
             - { name: metrics, containerPort: 2381 }
           startupProbe:
@@ -162,6 +194,10 @@ spec:
   volumeClaimTemplates:
     - metadata:
         name: {{ include "synod.claim" . }}
+        {{- if $isSql }}
+        # Kubernetes allows no change here, so it refuses another product even if Helm cannot ask which one runs.
+        labels: { app.kubernetes.io/component: sql }
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         {{- with .Values.persistence.storageClass }}

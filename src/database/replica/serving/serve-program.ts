@@ -128,10 +128,13 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     measure() {
       updates.invalidate();
       const fileBytes = context.hasState ? context.pages.current.size : null;
+      const intervalMs = parts.backups?.intervalMs?.();
       return {
         counts: context.observations.counts,
         fileBytes,
         archiveAgeMs: parts.backups?.archiveAgeMs?.(),
+        lockHeldMs: context.gate.heldMs ?? 0,
+        backups: intervalMs === undefined ? null : { intervalMs, lastAt: parts.backups?.lastAt?.() ?? 0 },
       };
     },
     close: () => control.withReadings(close).finally(() => control.stop()),

@@ -21,6 +21,7 @@ import type { PortCounts } from "../listener/port.js";
 import type { ProposalCounts } from "../services/store-calls.js";
 import type { WatchService } from "../services/watch-service.js";
 import { addCallMetrics } from "./call-metrics.js";
+import { addCertificateMetrics, type CertificateExpiry } from "./certificate-metrics.js";
 import { addDiskMetrics, addPeerMetrics } from "./disk-and-peer-metrics.js";
 import { type Delays, EventLoopDelay, NO_DELAYS } from "./event-loop-delay.js";
 import { addProcessMetrics } from "./process-metrics.js";
@@ -41,14 +42,6 @@ export interface MetricSources {
   readonly leases: LeaseTimes;
   readonly certificates: () => readonly CertificateExpiry[];
   readonly backups: BackupStatus | undefined;
-}
-
-export interface CertificateExpiry {
-  /** Such as `peer` or `client-ca`. */
-  readonly use: string;
-  /** In milliseconds since 1970. */
-  readonly at: number;
-  readonly isSoon: boolean;
 }
 
 export class Metrics {
@@ -280,17 +273,6 @@ function addMemoryMetrics(metrics: ScrapedMetrics, memory: MemberMemory): void {
     "synod_short_of_memory",
     "1 while requests that add data are refused for lack of memory.",
     () => Number(memory.isShort),
-  );
-}
-
-export function addCertificateMetrics(metrics: ScrapedMetrics, read: MetricSources["certificates"]): void {
-  metrics.gauges("synod_certificate_expiry_timestamp_seconds", "When each certificate in use expires.", () =>
-    read().map(({ use, at }) => ({ labels: { use }, value: at / 1000 })),
-  );
-  metrics.gauge(
-    "synod_certificates_expiring",
-    "Certificates in use that expire within 30 days, or have expired.",
-    () => read().filter(({ isSoon }) => isSoon).length,
   );
 }
 
