@@ -108,6 +108,15 @@ async function insert(staging: StagingTable): Promise<number> {
   return withOldRowid + (await copy(names, names, `${ROWID} IS NULL`));
 }
 
+/** Every statement that overwrites such a table reads its children, so one for each row would take too long. */
+function isReferencedBeyondKey({ catalog, staged }: Plan, table: Table): boolean {
+  const key = staged.get(table)!.match.key!.map(({ sql }) => sql);
+  return catalog.foreignKeys.some(
+    ({ parent, parentColumns }) =>
+      parent === table && parentColumns.some(({ name }) => !key.includes(quoted(name))),
+  );
+}
+
 /** SQLite checks unique values row by row, so a row waits until the one that has its value is overwritten. */
 async function overwrite(plan: Plan, tables: readonly Table[]): Promise<void> {
   const { staged, obstacles, options } = plan;
@@ -117,7 +126,8 @@ async function overwrite(plan: Plan, tables: readonly Table[]): Promise<void> {
     for (const [table, count] of waiting) {
       options.onProgress({ text: `overwriting in ${table.name}` });
       const staging = staged.get(table)!;
-      const sweep = count <= MAX_SWEPT_ROWS ? SWEEPS[round] : undefined;
+      const sweep =
+        count <= MAX_SWEPT_ROWS && !isReferencedBeyondKey(plan, table) ? SWEEPS[round] : undefined;
       const updated = await update(staging, `NOT (${obstacles.mustWait(staging)})`, sweep);
       isStuck &&= updated === 0;
       if (updated < count) waiting.set(table, count - updated);
