@@ -5,7 +5,7 @@ import { ACTIONS } from "./actions.js";
 import { AdminClient, type AdminFlags } from "./admin-client.js";
 
 const HELP = `
-Commands:
+Commands, which follow the URL:
 ${ACTIONS.map(({ name, argument = "", description }) => `  ${`${name} ${argument}`.padEnd(20)}${description}`).join("\n")}
 
 The token is in SYNOD_ADMIN_TOKEN or in --admin-token-file. With synod sql serve, the clients' SYNOD_TOKEN is enough
