@@ -74,7 +74,7 @@ test("client temporary: a statement does not reach the table that a lost tempora
   assert.equal(await run("SELECT count(*) FROM t"), 1);
 });
 
-test("client rebuild: a table whose copy is old is not dropped on another replica either", async (t) => {
+test("a table whose copy is old is not dropped on another replica either", async (t) => {
   const { run, failOver, local } = await scene(t);
   for (const sql of ["CREATE TABLE spare (a)", "INSERT INTO spare SELECT a FROM t"]) await run(sql);
   await failOver();
@@ -107,7 +107,7 @@ test("a write gives way to a read for which a transaction waits", async (t) => {
   await query(other, "COMMIT");
 });
 
-test("token read-only: it changes nothing, takes no lock, and cannot use another's stream", async (t) => {
+test("a read-only token changes nothing, takes no lock, and cannot use another's stream", async (t) => {
   const { run, url, local } = await scene(t, READER);
   const reader = clientAt(url, READER);
   const refused = { code: "SQLITE_READONLY" };

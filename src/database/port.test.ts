@@ -1,16 +1,19 @@
 // What the removal of a token and a drain do to the streams of a port, in virtual time.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Port } from "../sql/api/port.js";
 import { TestClient } from "../sql/hrana/client-for-tests.js";
+import { CONNECTION_PATH } from "../sql/hrana/extensions.js";
 import { post } from "./border-for-tests.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
+import { encodeValues, NEW_CONNECTION } from "./engine/stream-values.js";
 import { DatabasePortService } from "./replica/serving/port-service.js";
 
 const OLD = { token: "old", isReadOnly: false };
 const NEW = { token: "new", isReadOnly: false };
 
-async function portOn({ sessions }: SqlReplica) {
+async function portOn({ sessions }: SqlReplica, token = OLD) {
   const port = new Port(
     (isReadOnly) =>
       new DatabasePortService(
@@ -19,7 +22,7 @@ async function portOn({ sessions }: SqlReplica) {
         { maxAnswerBytes: 1000, maxStreams: 10 },
       ),
   );
-  await port.setTokens([OLD]);
+  await port.setTokens([token]);
   const access = port.accessOf({ headers: { authorization: "Bearer old" } })!;
   const service = await access.service;
   const watch = new AbortController();
@@ -66,4 +69,31 @@ test("a replica that is cut off sends no heartbeat, and ends its watches", () =>
     cluster.isolate(own.id);
     await assert.rejects(events.next(), { name: "Unavailable" });
     cluster.heal();
+  }));
+
+test("token read-only: a write outside a transaction is refused", () =>
+  onCluster(async (own) => {
+    const { client } = await portOn(own, { ...OLD, isReadOnly: true });
+    await assert.rejects(client.execute("CREATE TABLE t (a)"), { code: "SQLITE_READONLY" });
+  }));
+
+test("client rebuild: the guard travels to another replica with the state of its connection", () =>
+  onCluster(async (own, other) => {
+    let state = { values: encodeValues(NEW_CONNECTION), rebuild: null, levels: null };
+    const runOn = async (replica: SqlReplica, sql: string) => {
+      const { port, service } = await portOn(replica);
+      const connection = { id: "1", state, queuedMs: 0, patienceMs: null };
+      const { body } = await post(
+        service,
+        CONNECTION_PATH,
+        JSON.stringify({ connection, requests: [{ type: "execute", stmt: { sql } }] }),
+      );
+      state = JSON.parse(body).connection;
+      await port.close();
+      return body;
+    };
+    for (const sql of ["CREATE TABLE t (a)", "CREATE TABLE spare (a)", "INSERT INTO spare SELECT a FROM t"])
+      await runOn(own, sql);
+    await other.client.execute("INSERT INTO t VALUES (1)");
+    assert.match(await runOn(other, "DROP TABLE t"), /may have changed since its rows were copied/);
   }));

@@ -4,6 +4,7 @@ import type { Mutant } from "./mutant.js";
 const ROUTER = "src/database/client/router.ts";
 const CONNECTION = "src/database/client/routed-connection.ts";
 const ON_PORTS = { tests: "src/database/connect-database.test.ts" };
+const IN_ONE_THREAD = { tests: "src/database/port.test.ts" };
 
 export const SERVICE_MUTANTS: readonly Mutant[] = [
   {
@@ -56,7 +57,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     file: "src/database/replica/sessions/table-rebuild.ts",
     find: "this.#originals.set(name, original);",
     replace: ";",
-    caughtBy: ON_PORTS,
+    caughtBy: IN_ONE_THREAD,
   },
   {
     name: "token read-only",
@@ -64,7 +65,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     file: "src/database/replica/sessions/session.ts",
     find: 'this.#policy.isReadOnly ? "readOnly" : mode',
     replace: "mode",
-    caughtBy: ON_PORTS,
+    caughtBy: IN_ONE_THREAD,
   },
   {
     name: "token removed",
@@ -72,6 +73,6 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     file: "src/sql/api/port.ts",
     find: " && kept.isReadOnly === isReadOnly",
     replace: "",
-    caughtBy: { tests: "src/database/port.test.ts" },
+    caughtBy: IN_ONE_THREAD,
   },
 ];
