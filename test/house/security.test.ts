@@ -28,7 +28,7 @@ const ARCHIVE = sqlModel("the archive keeps a deleted row");
 const ROUTES = inFile("src/library/admin/routes")("admin rights");
 const SQL_ADMIN = inFile("test/system/cli/admin")("with synod sql serve, only the admin token");
 const NEEDS_TOKEN = inFile("src/sqlite/create-database/create-database.system")("the port needs the token");
-const READ_ONLY = inFile("src/database/connect-database")("token read-only");
+const READ_ONLY = inFile("src/database/connect-database")("a read-only token changes nothing");
 const ROTATION = inFile("test/system/cli/sql-service")("no call fails in a rolling restart");
 const ETCD_METRICS = inFile("test/server/listener/http")("HTTP/2 gives the same answers");
 
