@@ -56,7 +56,7 @@ export class ChangeFeed {
         await sleep(endpoints.transport.clock, HEARTBEAT_MS, signal);
       else if (error.code !== "NO_SUCH_TABLE") throw error.code === "NOT_FOUND" ? tooOld("watch") : error;
       else if (this.events === 0) throw new TypeError(error.message);
-      // A name that was known at the start is no mistake: a migration may be rebuilding its table.
+      // The table existed when the watch began, so a migration may be rebuilding it.
       else this.#tables = [];
     }
   }

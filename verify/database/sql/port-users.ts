@@ -68,7 +68,7 @@ export class PortUsers implements ConnectionOwner {
     connection.close();
   }
 
-  /** Only while the cluster is well, and nobody writes. */
+  /** Call this only while the cluster is healthy and no writes are running. */
   async finish(): Promise<void> {
     const { world, servers } = this.#stage;
     // Reads of the program may be as old as `maxAgeMs`.

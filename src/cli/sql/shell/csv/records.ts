@@ -60,7 +60,7 @@ async function filled(start: string, text: AsyncIterator<string>): Promise<strin
   return head;
 }
 
-/** The one that the first row has most often outside quotes. */
+/** Picks the separator that occurs most often in the first row, outside quotes. */
 function separatorIn(head: string): string {
   const first = /^.*\S.*$/m.exec(head.replace(/"[^"]*"/g, "x"))?.[0] ?? "";
   const countOf = (separator: string): number => first.split(separator).length;
