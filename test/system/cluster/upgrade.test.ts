@@ -44,7 +44,7 @@ const NEWER: readonly Edit[] = [
   {
     file: "src/base/protocol-versions.ts",
     find: "const RELEASES = new Map([",
-    replace: `const RELEASES = new Map([[${NEXT}, "Synod 99.0.0"],`,
+    replace: `const RELEASES = new Map([[${NEXT}, "99.0.0"],`,
   },
   {
     file: "src/library/replica/state/executor.ts",
