@@ -1,7 +1,7 @@
 // The part of AbortSignal that is needed to cancel work. AbortController exists in Node.js and in browsers. It is
 // declared by hand because the pure layers are compiled without the types of either platform.
 
-declare const AbortController: new () => Abortion;
+declare const AbortController: new () => CancelController;
 
 /** An `AbortSignal`, or anything with these parts of one. */
 export interface CancelSignal {
@@ -17,12 +17,12 @@ export type PlatformSignal = typeof globalThis extends { AbortSignal: { prototyp
   : CancelSignal;
 
 /** The platform's `AbortController`. */
-export interface Abortion {
+export interface CancelController {
   readonly signal: PlatformSignal;
   abort(reason?: unknown): void;
 }
 
-export function newAbortion(): Abortion {
+export function newCancelController(): CancelController {
   return new AbortController();
 }
 
@@ -57,9 +57,9 @@ export function interruptible<T>(
   signal: CancelSignal | undefined,
   generate: (signal: CancelSignal) => AsyncIterable<T>,
 ): AsyncGenerator<T, void, void> {
-  const abortion = newAbortion();
-  const source = generate(abortion.signal);
-  const onAbort = (): void => abortion.abort(signal?.reason);
+  const controller = newCancelController();
+  const source = generate(controller.signal);
+  const onAbort = (): void => controller.abort(signal?.reason);
   async function* values(): AsyncGenerator<T, void, void> {
     if (signal?.aborted) onAbort();
     signal?.addEventListener("abort", onAbort);
@@ -74,7 +74,7 @@ export function interruptible<T>(
   const generator = values();
   const end = generator.return.bind(generator);
   generator.return = (value) => {
-    abortion.abort(RETURNED);
+    controller.abort(RETURNED);
     return end(value);
   };
   return generator;

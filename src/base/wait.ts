@@ -1,5 +1,5 @@
 // Waiting on a clock: once, for something with a time limit, and again and again.
-import { type CancelSignal, newAbortion, type PlatformSignal, untilCanceled } from "./cancel.js";
+import { type CancelSignal, newCancelController, type PlatformSignal, untilCanceled } from "./cancel.js";
 import type { Timers } from "./clock.js";
 
 /** Resolves after `ms`, or as soon as the signal is aborted. Never rejects. */
@@ -27,10 +27,10 @@ export async function within<T>(
   ms: number,
   work: (signal: PlatformSignal) => Promise<T>,
 ): Promise<T> {
-  const abortion = newAbortion();
-  const timer = clock.at(clock.now() + ms, () => abortion.abort(new TimeIsUp(`no answer within ${ms} ms`)));
+  const controller = newCancelController();
+  const timer = clock.at(clock.now() + ms, () => controller.abort(new TimeIsUp(`no answer within ${ms} ms`)));
   try {
-    return await work(abortion.signal);
+    return await work(controller.signal);
   } finally {
     clock.cancel(timer);
   }

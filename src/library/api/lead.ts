@@ -1,7 +1,7 @@
 // `lead`: work for one process at a time. It begins when this replica begins to lead, and is told to stop as soon as
 // the replica knows that it no longer leads. Rule: another replica may lead before that, so what protects the work is
 // the ballot: `begin(ballot)` is executed first, and makes commands with lower ballots void.
-import { newAbortion, type PlatformSignal } from "../../base/cancel.js";
+import { newCancelController, type PlatformSignal } from "../../base/cancel.js";
 import { messageOf } from "../../base/thrown.js";
 import { NotLeading } from "../machine/machine.js";
 import { Closed, isBusy, OutcomeUnknown, Unavailable } from "../replica/calls/errors.js";
@@ -42,7 +42,7 @@ export function lead(replica: LeadingReplica, work: LeaderWork): () => void {
   if (typeof work !== "function") {
     throw new TypeError("lead takes a function: lead(async ({ ballot, signal }) => { ... })");
   }
-  const stop = newAbortion();
+  const stop = newCancelController();
   void leadAgain(replica, work, stop.signal);
   return () => stop.abort();
 }
@@ -67,7 +67,7 @@ async function leadOnce(
   stopped: PlatformSignal,
 ): Promise<void> {
   const { clock } = replica;
-  const term = newAbortion();
+  const term = newCancelController();
   const { signal } = term;
   let hasEnded = false;
   let stopping: unknown = null;

@@ -1,6 +1,6 @@
 // Asks everybody that a member knows of who they are: those that the settings list, and those that have called or were
 // mentioned. So members also meet if DNS gives each of them another part of the truth.
-import { newAbortion } from "../../../base/cancel.js";
+import { newCancelController } from "../../../base/cancel.js";
 import type { Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
 import type { DiscoveryPorts } from "./settings.js";
 import { type Answered, type Asked, type Asker, infoIn, judge, peersIn } from "./trust.js";
@@ -13,7 +13,7 @@ export class Survey {
   #listed: readonly string[] = [];
   /** The result of the last round. */
   #last: readonly Asked[] = [];
-  readonly #stopping = newAbortion();
+  readonly #stopping = newCancelController();
 
   constructor(ports: Pick<DiscoveryPorts, "lookUp" | "ask">) {
     this.#ports = ports;

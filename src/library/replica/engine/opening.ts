@@ -1,7 +1,7 @@
 // The first phase of a replica: it locks and reads its data directory, finds out who it is, and executes what the log
 // shows as chosen.
 
-import { newAbortion } from "../../../base/cancel.js";
+import { newCancelController } from "../../../base/cancel.js";
 import { type Words, worded } from "../../faults/sentence.js";
 import { StateCorrupt, type StateMachine } from "../../machine/machine.js";
 import { DATA_DIRECTORY, DiskSpace } from "../../wal/disk-space.js";
@@ -33,7 +33,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
 {
   /** Its options are as they were given, until the start has decided who this replica is. */
   context: ReplicaContext<C, R, Q, A> & { readonly options: Options };
-  readonly #stopping = newAbortion();
+  readonly #stopping = newCancelController();
   #waitsFor: Words | null = null;
   readonly unsoundReason = null;
   /** Closes what has been opened so far, in this order. */

@@ -7,7 +7,7 @@
 // `diverged` exists from before the state is touched until the right one is on disk. A replay that differs needs no
 // file: the next start finds that again, unless it is of the previous program, and then nothing is wrong.
 
-import { newAbortion } from "../../../base/cancel.js";
+import { newCancelController } from "../../../base/cancel.js";
 import { sleep } from "../../../base/wait.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
@@ -96,7 +96,7 @@ export class Divergence {
   /** Settles when all steps on the disk have ended. They run one after the other. */
   #steps: Promise<void> = Promise.resolve();
   /** Ends the pauses between the requests for a snapshot. */
-  #asking = newAbortion();
+  #asking = newCancelController();
   #isStopped = false;
   /** How often this replica was fenced since it started. */
   fences = 0;
@@ -180,7 +180,7 @@ export class Divergence {
     await committer.suspend();
     await this.#ports.idle();
     this.#isReplaceable = goesOn();
-    this.#asking = newAbortion();
+    this.#asking = newCancelController();
     for (let turn = 0; goesOn(); turn += 1) {
       if (fence.past !== undefined) this.#askWhoHas(fence.past);
       this.#askFor(turn);

@@ -3,7 +3,7 @@
 // program may be the edited one too. Then it is fenced as well, so that its results do not count.
 
 import { ByteReader, ByteWriter } from "../../../base/bytes.js";
-import { newAbortion } from "../../../base/cancel.js";
+import { newCancelController } from "../../../base/cancel.js";
 import { sleep } from "../../../base/wait.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import { isBusy } from "../calls/errors.js";
@@ -40,7 +40,7 @@ export class KnownPast {
   /** Up to this slot, the next copy of a state is known to have the past. Null if nobody has said so. */
   #vouchedUpTo: Slot | null = null;
   #isStarted = false;
-  readonly #stopping = newAbortion();
+  readonly #stopping = newCancelController();
 
   constructor(ports: KnownPastPorts) {
     this.#ports = ports;

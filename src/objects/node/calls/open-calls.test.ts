@@ -13,14 +13,14 @@ function opened(kind: CallKind) {
   const memory = new MemoryLimit(100);
   const way = { send() {}, check() {}, whyLate: () => FAILURE, onClosing() {} };
   const table = new OpenCalls<null, string>(way, { clock, requestTimeoutMs: 1000, memory });
-  const abortion = new AbortController();
-  const result = table.open(kind, null, 60, abortion.signal);
-  return { clock, memory, table, abortion, result, call: [...table.unsent][0]! };
+  const controller = new AbortController();
+  const result = table.open(kind, null, 60, controller.signal);
+  return { clock, memory, table, controller, result, call: [...table.unsent][0]! };
 }
 
 const ENDS: Record<string, (scene: ReturnType<typeof opened>) => void> = {
   "its deadline": ({ clock }) => clock.advance(2000),
-  "an abort": ({ abortion }) => abortion.abort(FAILURE.error),
+  "an abort": ({ controller }) => controller.abort(FAILURE.error),
   "a stop": ({ table }) => table.failAll(FAILURE),
 };
 

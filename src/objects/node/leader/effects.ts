@@ -81,11 +81,11 @@ async function attempt(
   calls: EffectCalls,
   term: PlatformSignal,
 ): Promise<ObjectFailed | null> {
-  const abortion = new AbortController();
-  const { signal } = abortion;
-  const onEndOfTerm = (): void => abortion.abort(term.reason);
+  const controller = new AbortController();
+  const { signal } = controller;
+  const onEndOfTerm = (): void => controller.abort(term.reason);
   const timer = clock.at(clock.now() + EFFECT_TIMEOUT_MS, () =>
-    abortion.abort(new TimeIsUp("it took longer than a minute")),
+    controller.abort(new TimeIsUp("it took longer than a minute")),
   );
   term.addEventListener("abort", onEndOfTerm);
   try {
