@@ -1,5 +1,5 @@
 # Alert rules for Prometheus, for the etcd server and the database. They expect one job for each cluster, with "synod" in
-# its name, because many metrics have etcd's names. docs/operations.md and docs/production.md say what to do.
+# its name, because many metrics have etcd's names. docs/etcd-server/operations.md and docs/library/production.md say what to do.
 groups:
   - name: synod
     rules:

@@ -2,7 +2,7 @@
 #   echo "SYNOD_PEER_SECRET=$(openssl rand -hex 32)" > deploy/sql.env
 #   echo "SYNOD_TOKEN=$(openssl rand -hex 16)" >> deploy/sql.env
 #   docker compose -f deploy/compose-sql.yaml --env-file deploy/sql.env up --build --detach --wait
-# Clients have no TLS, so their ports are published only on this machine. For a load balancer, see docs/sql-server.md.
+# Clients have no TLS, so their ports are published only on this machine. For a load balancer, see docs/database/server.md.
 name: synod-sql
 
 x-replica: &replica

@@ -59,7 +59,7 @@ export const SEARCH = {
         // A page that is about the words is better than a section of another.
         if (titles.length === 0) return 1.6;
         // The other SQL forms have the same headings as the database.
-        return /\/docs\/(?:sqlite-commands|drizzle|create-database)\.html/.test(address) ? 0.6 : 1;
+        return /\/docs\/other-sql\//.test(address) ? 0.6 : 1;
       },
     },
   },

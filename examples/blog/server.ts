@@ -1,4 +1,5 @@
-// One replica of the blog, with HTTP. Start three: node server.ts 1, 2 and 3. docs/drizzle.md explains the rest.
+// One replica of the blog, with HTTP. Start three: node server.ts 1, 2 and 3. docs/other-sql/drizzle.md explains the
+// rest.
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 import { CommandRefused, createReplica } from "synod";

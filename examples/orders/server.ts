@@ -1,4 +1,4 @@
-// One replica of a live list of orders. Start three: node server.ts 1, 2 and 3. See docs/live-queries.md.
+// One replica of a live list of orders. Start three: node server.ts 1, 2 and 3. See docs/database/live-queries.md.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";

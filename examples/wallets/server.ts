@@ -1,4 +1,5 @@
-// One node of the wallets, behind HTTP. Start three: node server.ts 1, 2 and 3. docs/messages.md explains the rest.
+// One node of the wallets, behind HTTP. Start three: node server.ts 1, 2 and 3. docs/objects/messages.md explains the
+// rest.
 import { createServer, type IncomingMessage } from "node:http";
 import { json } from "node:stream/consumers";
 import { CommandRefused, createNode } from "synod/objects";

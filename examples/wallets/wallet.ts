@@ -1,4 +1,4 @@
-// Wallets with transfers, and holds that expire. docs/messages.md explains them.
+// Wallets with transfers, and holds that expire. docs/objects/messages.md explains them.
 import { type DeclaredContext, declaredObject, type Refusal } from "synod/objects";
 
 export interface Wallet {

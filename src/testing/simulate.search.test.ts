@@ -164,6 +164,6 @@ test("the guide shows the call that is printed for its counter", async () => {
   const text = await failureOf(
     simulate({ machine: counter, commands, invariant: (state) => state.total < 10 }),
   );
-  const [call] = blocksOf("docs/testing.md", "js", "## When a simulation fails");
+  const [call] = blocksOf("docs/state-machines/testing.md", "js", "## When a simulation fails");
   assert.equal(`${text.split("\n\n")[2]}\n`, call);
 });

@@ -9,5 +9,5 @@ export const CLIENT_CASES: readonly ClientCase[] = [
   ...STORE_CASES,
   ...WATCH_CASES,
   ...LOCK_CASES,
-  { name: "docs/client.md", run: (_, { endpoints }) => runDocument(endpoints) },
+  { name: "docs/etcd-server/client.md", run: (_, { endpoints }) => runDocument(endpoints) },
 ];

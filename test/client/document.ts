@@ -1,4 +1,4 @@
-// Runs the examples of docs/client.md as one program, and compares the output with their comments.
+// Runs the examples of docs/etcd-server/client.md as one program, and compares the output with their comments.
 
 import assert from "node:assert/strict";
 import { execFile } from "node:child_process";
@@ -22,7 +22,7 @@ function expectedOf(program: string): string[] {
 
 /** Compiles the program as a user would, and runs it with these endpoints. */
 export async function runDocument(endpoints: readonly string[]): Promise<void> {
-  const program = blocksOf("docs/client.md", "ts").join("");
+  const program = blocksOf("docs/etcd-server/client.md", "ts").join("");
   assert.match(program, ENDPOINTS);
   const folder = mkdtempSync(join(tmpdir(), "synod-client-doc-"));
   try {

@@ -1,4 +1,5 @@
-// The two ways in which Synod's store deliberately answers as earlier versions of etcd did. docs/etcd.md names them.
+// The two ways in which Synod's store deliberately answers as earlier versions of etcd did.
+// docs/etcd-server/differences.md names them.
 
 const OF_RANGE = /required revision (is a future revision|has been compacted)/;
 const OF_PUT = /key not found|requested lease not found/;

@@ -1,5 +1,5 @@
 // Turns what etcdctl prints into what `synod` prints, where `synod` keeps the layout of etcdctl 3.4 because scripts
-// parse it. docs/etcd.md names these differences.
+// parse it. docs/etcd-server/differences.md names these differences.
 
 /** Of `endpoint status`: storage version, in use, percentage not in use, quota, and two about downgrades. */
 const LATER_COLUMNS = [3, 5, 6, 7, 14, 15];

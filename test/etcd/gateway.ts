@@ -68,7 +68,9 @@ async function post(cluster: RealCluster, path: string, body: string, token = ""
   return { status: response.status, text };
 }
 
-/** Without what may differ between two clusters, and without the differences that docs/etcd.md names. */
+/**
+ * Without what may differ between two clusters, and without the differences that docs/etcd-server/differences.md names.
+ */
 function comparable(path: string, { status, text }: Answer): string {
   const body = JSON.parse(text, (name, value) => {
     if (["cluster_id", "member_id", "raft_term", "token"].includes(name)) return "any";

@@ -1,5 +1,6 @@
 // Makes the same random changes to the users and roles of etcd and Synod, and sends both the same requests as these
-// users. They must allow and refuse the same, with the same answers. docs/etcd.md names what is left out.
+// users. They must allow and refuse the same, with the same answers. docs/etcd-server/differences.md names what is left
+// out.
 import assert from "node:assert/strict";
 import { Random } from "../../src/base/random.js";
 import { SEED } from "../support/seeded.js";

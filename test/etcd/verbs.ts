@@ -1,5 +1,5 @@
 // Compares the commands and flags of `synod` with those in the help of etcdctl and etcdutl. What is missing must be
-// exactly what docs/etcd.md lists as left out on purpose.
+// exactly what docs/etcd-server/differences.md lists as left out on purpose.
 import assert from "node:assert/strict";
 import type { Command } from "commander";
 import { COMMANDS } from "../../src/cli/commands.js";
@@ -50,7 +50,9 @@ async function missingBelow(
 }
 
 function leftOut(tool: Tool): string[] {
-  const table = readText("docs/etcd.md").split("| left out on purpose |")[1]!.split("\n\n")[0]!;
+  const table = readText("docs/etcd-server/differences.md")
+    .split("| left out on purpose |")[1]!
+    .split("\n\n")[0]!;
   const cells = table.split("\n").map((row) => row.split(" | ")[0]!);
   return cells.join().match(new RegExp(`(?<=\`)${tool} [^\`]+`, "g")) ?? [];
 }
@@ -64,7 +66,7 @@ export async function compareVerbs(): Promise<Tally> {
   };
   for (const tool of ["etcdctl", "etcdutl"] as const) {
     await tally.run(
-      `synod has the commands and flags of ${tool}, but for those in docs/etcd.md`,
+      `synod has the commands and flags of ${tool}, but for those in docs/etcd-server/differences.md`,
       async () => {
         const seen: string[] = [];
         const missing = await missingBelow(tool, [], program, seen);

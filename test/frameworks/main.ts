@@ -1,4 +1,4 @@
-// Follows docs/frameworks.md. It needs Node.js 24, and is a part of the nightly run.
+// Follows docs/database/frameworks.md. It needs Node.js 24, and is a part of the nightly run.
 
 import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, readFileSync, unlinkSync, writeFileSync } from "node:fs";
@@ -160,7 +160,7 @@ test("a deploy with pm2 stops one replica at a time, and ends at a release that 
   // Without this file, pm2 reports its installation over the internet.
   writeFileSync(join(env.PM2_HOME, "touch"), "");
   const run = (command: string) => start("bash", ["-c", command], { cwd, env }).succeeded();
-  example.write("deploy.sh", blocksOf("docs/frameworks.md", "sh", "## pm2")[0]!);
+  example.write("deploy.sh", blocksOf("docs/database/frameworks.md", "sh", "## pm2")[0]!);
   const note = (sign: string) =>
     `process.getBuiltinModule("fs").appendFileSync("events", "${sign}" + process.env.REPLICA)`;
   edit("shop.js", "process.once", `${note("+")}; process.on("exit", () => ${note("-")}); process.once`);

@@ -1,4 +1,4 @@
-// A project with the files of docs/frameworks.md.
+// A project with the files of docs/database/frameworks.md.
 import assert from "node:assert/strict";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +31,7 @@ export async function guideProject(t: TestContext): Promise<Project> {
   const example = await Example.prepare(t, "");
   const cwd = example.folder;
   for (const folder of ["app", "src/routes"]) mkdirSync(join(cwd, folder), { recursive: true });
-  for (const block of blocksOf("docs/frameworks.md", "[jt]sx?"))
+  for (const block of blocksOf("docs/database/frameworks.md", "[jt]sx?"))
     example.write(/^\/\/ (\S+)/.exec(block)![1]!, block);
   example.write("offline.cjs", OFFLINE);
   const offline = { NEXT_TELEMETRY_DISABLED: "1", NODE_OPTIONS: `--require ${join(cwd, "offline.cjs")}` };

@@ -2,14 +2,14 @@
 import { type Declaration, ENTRY_POINTS, surfaceOf } from "./declarations.js";
 
 const GUIDES: Readonly<Record<string, string>> = {
-  synod: "[Your own state machine](../embedding.md)",
-  "synod/client": "[The client](../client.md)",
-  "synod/database": "[Replicated SQLite](../sqlite.md)",
-  "synod/drizzle": "[Drizzle](../drizzle.md)",
+  synod: "[Your own state machine](../state-machines/quick-start.md)",
+  "synod/client": "[The client](../etcd-server/client.md)",
+  "synod/database": "[Replicated SQLite](../database/guide.md)",
+  "synod/drizzle": "[Drizzle](../other-sql/drizzle.md)",
   "synod/paxos": "[Learning Paxos](../learning.md)",
-  "synod/objects": "[Replicated objects](../objects.md)",
-  "synod/sqlite": "[SQLite with named commands](../sqlite-commands.md)",
-  "synod/testing": "[Testing a state machine](../testing.md)",
+  "synod/objects": "[Replicated objects](../objects/guide.md)",
+  "synod/sqlite": "[SQLite with named commands](../other-sql/named-commands.md)",
+  "synod/testing": "[Testing a state machine](../state-machines/testing.md)",
 };
 
 const KINDS = [

@@ -8,8 +8,8 @@ export async function commandReference(): Promise<string[]> {
   const link = (command: Command): string => `[\`${command.name()}\`](#synod-${command.name()})`;
   return [
     "# Commands",
-    "`synod COMMAND --help` prints the same. See also the [exit statuses](reference.md#exit-statuses), and the\n" +
-      "[differences from etcdctl](etcd.md#missing).",
+    "`synod COMMAND --help` prints the same. See also the [exit statuses](etcd-server/reference.md#exit-statuses), and the\n" +
+      "[differences from etcdctl](etcd-server/differences.md#missing).",
     table(
       ["command", "what it does"],
       program.commands.map((command) => [link(command), prose(command.description())]),

@@ -5,7 +5,9 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT, readText } from "../support/checkout.js";
 
-const pages = readdirSync(join(ROOT, "docs")).filter((name) => name.endsWith(".md"));
+const pages = readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" }).filter((name) =>
+  /^(?!api|internals).*\.md$/.test(name),
+);
 const GUIDES = ["README.md", ...pages.map((name) => `docs/${name}`)];
 const CHART = ["statefulset", "rescue"].map((name) => `deploy/helm/synod/templates/${name}.yaml`);
 

@@ -95,14 +95,14 @@ test("every check that verification.md names for an invariant exists in the simu
   for (const name of names) assert.match(code, new RegExp(`["\`(\\s]${name}["\`:(]`), `no check ${name}`);
 });
 
-test("the messages that docs/reference.md explains are those of the code", () => {
+test("the messages that docs/etcd-server/reference.md explains are those of the code", () => {
   const sources = readdirSync(join(ROOT, "src"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts") && !name.endsWith(".test.ts"))
     // Long texts are put together of several literals.
     .map((name) => readFileSync(join(ROOT, "src", name), "utf8").replace(/["`] \+\s+["`]/g, ""))
     // The page has the server's wording.
     .map((source) => source.replace(/\$\{REPLICA\}/g, "member"));
-  const [, table] = readText("docs/reference.md").split("| message | cause | what to do |");
+  const [, table] = readText("docs/etcd-server/reference.md").split("| message | cause | what to do |");
   const rows = table!.split("\n\n")[0]!.split("\n").slice(2);
   const messages = rows.flatMap((row) =>
     [...row.split(" | ")[0]!.matchAll(/`([^`]+)`/g)].map(([, text]) => text!),
@@ -157,8 +157,8 @@ test("architecture.md gives a licence and a reason for each dependency, and the 
   }
 });
 
-test("docs/library-reference.md has every error of the library with its code", () => {
-  const rows = rowsOf(readText("docs/library-reference.md"));
+test("docs/library/reference.md has every error of the library with its code", () => {
+  const rows = rowsOf(readText("docs/library/reference.md"));
   const surface = readText("test/golden/surface.txt");
   const classes = [
     ...surface.matchAll(/class (\w+) extends Error \{[^}]*?readonly code(?: = "(\w+)"|: string);/g),
@@ -171,8 +171,8 @@ test("docs/library-reference.md has every error of the library with its code", (
   }
 });
 
-test("docs/client.md has every error of the client with its code", () => {
-  const rows = rowsOf(readText("docs/client.md"));
+test("docs/etcd-server/client.md has every error of the client with its code", () => {
+  const rows = rowsOf(readText("docs/etcd-server/client.md"));
   const surface = readText("test/golden/surface-client.txt");
   const classes = [
     ...surface.matchAll(/class (\w+) extends (?:ClientError|Refused) \{[^}]*?readonly code(?: = "(\w+)")?/g),

@@ -1,4 +1,4 @@
-// Runs the commands of docs/disaster-drill.md as they are, as a user without rights who has only a release.
+// Runs the commands of docs/etcd-server/disaster-drill.md as they are, as a user without rights who has only a release.
 import { chmodSync, chownSync, copyFileSync, cpSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -26,6 +26,10 @@ test("The disaster drill can be followed to the end", { timeout: 400_000 }, asyn
   t.after(() => {
     for (const name of isDone ? [] : logs()) t.diagnostic(`${name}:\n${readFileSync(join(home, name))}`);
   });
-  await followPage(t, blocksOf("docs/disaster-drill.md", "sh").join(""), { cwd: home, env, user: NOBODY });
+  await followPage(t, blocksOf("docs/etcd-server/disaster-drill.md", "sh").join(""), {
+    cwd: home,
+    env,
+    user: NOBODY,
+  });
   isDone = true;
 });

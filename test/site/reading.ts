@@ -116,7 +116,12 @@ describe("reading", () => {
   });
 
   test("on a laptop, no block of code is cut off, and the outline is at hand", async () => {
-    for (const page of ["README.md", "docs/sqlite.md", "docs/production.md", "docs/commands.md"]) {
+    for (const page of [
+      "README.md",
+      "docs/database/guide.md",
+      "docs/library/production.md",
+      "docs/commands.md",
+    ]) {
       await open(page);
       const hidden = await all(".vp-doc pre", "scrollWidth - e.clientWidth");
       assert.deepEqual(new Set(hidden), new Set([0]), page);

@@ -26,7 +26,10 @@ mkdirSync(join(folder, "node_modules"));
 symlinkSync(ROOT, join(folder, "node_modules/synod"));
 writeFileSync(join(folder, "package.json"), '{ "type": "module" }');
 
-const PROGRAMS = new Map([...programsOf("docs/custom-parts.md"), ...programsOf("docs/backups.md")]);
+const PROGRAMS = new Map([
+  ...programsOf("docs/state-machines/custom-parts.md"),
+  ...programsOf("docs/backups.md"),
+]);
 
 async function load<T>(name: string): Promise<T> {
   const { code } = transformSync(PROGRAMS.get(`${name}.ts`)!, { loader: "ts" });

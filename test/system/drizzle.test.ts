@@ -10,7 +10,7 @@ import { Example, IDS } from "../support/example.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
-const GUIDE = "docs/drizzle.md";
+const GUIDE = "docs/other-sql/drizzle.md";
 const WRITERS = 4;
 
 interface Post {
@@ -31,7 +31,7 @@ test("the guide shows the files of the example", () => {
   }
 });
 
-test("docs/drizzle.md can be followed: a parent table is rebuilt under load, and no row is lost", async (t) => {
+test("docs/other-sql/drizzle.md can be followed: a parent table is rebuilt under load, and no row is lost", async (t) => {
   const blog = await Example.prepare(t, "server.ts");
   for (const name of ["drizzle-orm", "drizzle-kit"])
     symlinkSync(join(ROOT, "node_modules", name), join(blog.folder, "node_modules", name));

@@ -44,7 +44,7 @@ test("Adding and replacing replicas", async () => {
   const start = (options: Parameters<typeof createReplica>[0]) => {
     fourth = createReplica({ ...options, dataDir: join(scratch, "4"), machine: machine() });
   };
-  for (const block of blocksOf("docs/members.md", "ts", "## Replace a replica")) {
+  for (const block of blocksOf("docs/library/members.md", "ts", "## Replace a replica")) {
     const code = block.replaceAll(/:700(\d)/g, (_, digit) => `:${port + Number(digit)}`);
     await run(code, { replica, createReplica: start, counter: null });
   }
@@ -61,7 +61,7 @@ test("Reacting to changes", async () => {
   const c = new MemoryCluster({ replicas: 1, machine });
   await c.startAll();
   const replica = c.embedded(1);
-  const examples = blocksOf("docs/watching.md", "ts");
+  const examples = blocksOf("docs/state-machines/watching.md", "ts");
   const logs: unknown[][][] = examples.map(() => []);
   const runs = examples.map((code, i) => {
     const log = (...values: unknown[]) => logs[i]!.push(values);
@@ -98,7 +98,7 @@ test("Work for one process at a time", async () => {
   };
   const ballots: number[] = [];
   const send = async (_report: unknown, { ballot }: { ballot: number }) => void ballots.push(ballot);
-  const [example] = blocksOf("docs/leading.md", "ts");
+  const [example] = blocksOf("docs/state-machines/leading.md", "ts");
   await run(example!, { replica, nextReport, send });
   await c.clock.until(() => ballots.length === 3);
   await c.clock.pass(100);

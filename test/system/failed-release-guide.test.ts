@@ -1,4 +1,4 @@
-// Follows docs/failed-release.md, with each way in which an application's replicas find and trust each other.
+// Follows docs/database/failed-release.md, with each way in which an application's replicas find and trust each other.
 import assert from "node:assert/strict";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -9,7 +9,7 @@ import { blocksOf } from "../support/document-examples.js";
 import { Example } from "../support/example.js";
 import { followPage } from "../support/shell-page.js";
 
-const PAGE = "docs/failed-release.md";
+const PAGE = "docs/database/failed-release.md";
 const STAND_IN = "--stand-in data/$n";
 const DISCOVER = {
   "{ id, members,":

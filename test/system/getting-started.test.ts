@@ -1,4 +1,5 @@
-// Runs the commands of docs/getting-started.md and of the trial in docs/discovery.md, with other ports and no build.
+// Runs the commands of docs/etcd-server/quick-start.md and of the trial in docs/etcd-server/discovery.md, with other
+// ports and no build.
 import { symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { type TestContext, test } from "node:test";
@@ -23,11 +24,15 @@ async function follow(t: TestContext, page: string, cwd: string): Promise<void> 
 }
 
 test("Getting started can be followed to the end", { timeout: 120_000 }, async (t) => {
-  await follow(t, blocksOf("docs/getting-started.md", "sh").join("").replace("npm run build\n", ""), ROOT);
+  await follow(
+    t,
+    blocksOf("docs/etcd-server/quick-start.md", "sh").join("").replace("npm run build\n", ""),
+    ROOT,
+  );
 });
 
 test("discovery can be tried on one machine", { timeout: 120_000 }, async (t) => {
   const folder = scratchFolder();
   symlinkSync(PROGRAM, join(folder, "synod"));
-  await follow(t, blocksOf("docs/discovery.md", "sh", "## Try it").join(""), folder);
+  await follow(t, blocksOf("docs/etcd-server/discovery.md", "sh", "## Try it").join(""), folder);
 });

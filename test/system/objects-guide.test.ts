@@ -1,4 +1,4 @@
-// Compiles and runs the code of docs/objects.md and docs/inspecting.md.
+// Compiles and runs the code of docs/objects/guide.md and docs/objects/inspecting.md.
 // test/playground/chat.ts has the chat in browsers.
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -13,7 +13,7 @@ import { exampleProject } from "../support/example-project.js";
 import { freePorts } from "../support/free-port.js";
 import { start } from "../support/process.js";
 
-const DOCUMENT = "docs/objects.md";
+const DOCUMENT = "docs/objects/guide.md";
 
 const MORE_TESTS = `
 import { test } from "node:test";
@@ -44,7 +44,7 @@ test("the effect", async () => {
 });
 `;
 
-test("docs/objects.md can be followed to the end: the chat, calls, an effect, a migration, tests, inspection", async (t) => {
+test("docs/objects/guide.md can be followed to the end: the chat, calls, an effect, a migration, tests, inspection", async (t) => {
   // It fails after it has stored a receipt, so each arrives again.
   const receipts = new Map<unknown, string>();
   const receiver = createServer((request, response) => {
@@ -71,7 +71,7 @@ test("docs/objects.md can be followed to the end: the chat, calls, an effect, a 
   const [old, ...added] = blocksOf(DOCUMENT, "diff")[0]!.replace(/^[-+]/gm, "").split("\n");
   programs.set("next-room.ts", room.replace(old!, added.join("\n")));
   // The last call, a watch, never ends.
-  const looks = blocksOf("docs/inspecting.md", "ts");
+  const looks = blocksOf("docs/objects/inspecting.md", "ts");
   const all = calls.toSpliced(-1, 0, ...looks);
   programs.set("server.ts", server + all.join("")).set("more.test.ts", MORE_TESTS);
   for (const [name, program] of programs) chat.write(name, program.replace(":7020", `:${port}`));

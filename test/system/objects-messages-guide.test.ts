@@ -1,4 +1,4 @@
-// Runs examples/wallets as docs/messages.md says, and compiles and runs the other code of that page.
+// Runs examples/wallets as docs/objects/messages.md says, and compiles and runs the other code of that page.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -10,7 +10,7 @@ import { start } from "../support/process.js";
 import { followPage } from "../support/shell-page.js";
 import { until } from "../support/until.js";
 
-const DOCUMENT = "docs/messages.md";
+const DOCUMENT = "docs/objects/messages.md";
 const SERVER = readText("examples/wallets/server.ts");
 const FORMS = { "one shard": SERVER, threads: patched(SERVER, blocksOf(DOCUMENT, "diff")[0]!) };
 
@@ -88,7 +88,7 @@ test("the shop", async () => {
 });
 `;
 
-test("the programs of docs/messages.md compile, and their tests pass", async (t) => {
+test("the programs of docs/objects/messages.md compile, and their tests pass", async (t) => {
   const wallets = await exampleProject(t, "wallets");
   const node = (...args: string[]) =>
     start(process.execPath, args, { cwd: wallets.folder, env: { NODE_TEST_CONTEXT: undefined } }).succeeded();

@@ -1,4 +1,4 @@
-// Applies the changes of docs/shards.md to the chat, and runs it.
+// Applies the changes of docs/objects/shards.md to the chat, and runs it.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { join } from "node:path";
@@ -10,10 +10,10 @@ import { exampleProject } from "../support/example-project.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
-const DOCUMENT = "docs/shards.md";
+const DOCUMENT = "docs/objects/shards.md";
 const IDS = [1, 2, 3, 4, 5];
 
-test("docs/shards.md can be followed: the chat on five nodes, the page, and threads", async (t) => {
+test("docs/objects/shards.md can be followed: the chat on five nodes, the page, and threads", async (t) => {
   const chat = await exampleProject(t, "chat", [...IDS, ...IDS.map((id) => 20 + id)]);
   const [shards, threads] = blocksOf(DOCUMENT, "diff");
   const page = blocksOf(DOCUMENT, "ts")[0]!.replace("7020", String(chat.port + 20));

@@ -1,4 +1,4 @@
-// A replica with the outbox of docs/live-queries.md, whose receiver is a file.
+// A replica with the outbox of docs/database/live-queries.md, whose receiver is a file.
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
@@ -28,7 +28,7 @@ async function throughPorts() {
 
 const { createClient } = createRequire(`${process.argv[5]}/`)("@libsql/client/http");
 const client = createClient({ url: "http://synod", fetch: database.fetch });
-const [recipe] = blocksOf("docs/live-queries.md", "js");
+const [recipe] = blocksOf("docs/database/live-queries.md", "js");
 const { deliverEvents } = await import(`data:text/javascript,${encodeURIComponent(recipe!)}`);
 
 await deliverEvents(database, client, (id: number, event: string) => {

@@ -1,4 +1,4 @@
-// The recipe of docs/live-queries.md on three processes.
+// The recipe of docs/database/live-queries.md on three processes.
 import assert from "node:assert/strict";
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -202,12 +202,12 @@ describe("npm pack", () => {
 
   test("the guides to a state machine can be followed: three processes, the tests of the machine, TLS", async (t) => {
     const guides = [
-      "embedding",
-      "state-machines",
-      "changing-machines",
-      "testing",
+      "state-machines/quick-start",
+      "state-machines/guide",
+      "state-machines/versions",
+      "state-machines/testing",
       "backups",
-      "custom-parts",
+      "state-machines/custom-parts",
     ].map((name) => `docs/${name}.md`);
     const programs = new Map(guides.flatMap((guide) => [...programsOf(guide)]));
     const port = await freePorts([1, 2, 3, 4]);
@@ -241,7 +241,7 @@ describe("npm pack", () => {
     const tested = run(project, process.execPath, "--test", "--test-reporter=tap", ...compiled);
     assert.match(tested, /# fail 0\n/);
 
-    const [tls] = blocksOf("docs/library-security.md", "ts", "## TLS between replicas");
+    const [tls] = blocksOf("docs/library/security.md", "ts", "## TLS between replicas");
     const folder = await CertificateFolder.make(t);
     const { cert, key } = await folder.issue();
     for (const [name, text] of Object.entries({

@@ -1,4 +1,4 @@
-// Follows docs/production.md in one shell, with each of its three applications.
+// Follows docs/library/production.md in one shell, with each of its three applications.
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -11,7 +11,7 @@ import { Example } from "../support/example.js";
 import { start } from "../support/process.js";
 import { followPage } from "../support/shell-page.js";
 
-const DOCUMENT = "docs/production.md";
+const DOCUMENT = "docs/library/production.md";
 const [database, objects, machine] = blocksOf(DOCUMENT, "ts").filter((block) =>
   block.startsWith("// app.ts\n"),
 );
@@ -37,7 +37,7 @@ describe("Going to production can be followed to the end", () => {
       symlinkSync(PROGRAM, join(project.folder, "node_modules/.bin/synod"));
       const programs = programsOf(DOCUMENT)
         .set("app.ts", app)
-        .set("counter.ts", programsOf("docs/embedding.md").get("counter.ts")!);
+        .set("counter.ts", programsOf("docs/state-machines/quick-start.md").get("counter.ts")!);
       for (const [name, text] of programs) project.write(name, text);
       const settings =
         "--strict --noEmit --skipLibCheck --module nodenext --allowImportingTsExtensions --types node";

@@ -1,5 +1,6 @@
 // Runs the commands in README: starts `synod dev` as `npm start` does, then runs each `npx synod` line of "Try it", and
-// the TLS example of docs/configuration.md. `npm run test:etcd` compares the etcdctl lines with a real etcd.
+// the TLS example of docs/etcd-server/configuration.md. `npm run test:etcd` compares the etcdctl lines with a real
+// etcd.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
@@ -61,7 +62,7 @@ describe("README's commands", () => {
 });
 
 test("the TLS example: what is written through one member can be read from another", async (t) => {
-  const blocks = blocksOf("docs/configuration.md", "sh", "### A cluster with TLS");
+  const blocks = blocksOf("docs/etcd-server/configuration.md", "sh", "### A cluster with TLS");
   assert.equal(blocks.length, 3);
   const port = await freePorts([1, 2, 3, 11, 12, 13]);
   const [certificates, cluster, client] = blocks.map((block) =>

@@ -1,4 +1,4 @@
-// Runs all commands of docs/security.md in one shell, in an empty directory.
+// Runs all commands of docs/etcd-server/security.md in one shell, in an empty directory.
 import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,7 @@ test("Securing a cluster can be followed to the end, and leaves no password behi
   const programs = scratchFolder();
   writeFileSync(join(programs, "synod"), '#!/bin/sh\nexec "$NODE" "$PROGRAM" "$@"\n', { mode: 0o700 });
   const port = await freePorts([1, 2, 3, 11, 12, 13]);
-  const page = blocksOf("docs/security.md", "sh").join("");
+  const page = blocksOf("docs/etcd-server/security.md", "sh").join("");
   const commands = page.replace(
     /:23([78])(\d|\$1)/g,
     (_, row, n) => `:$((${port + (row === "8" ? 10 : 0)} + ${n}))`,

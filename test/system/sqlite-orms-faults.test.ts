@@ -1,4 +1,5 @@
-// The ORMs of docs/orms.md, with its code, as three processes that migrate, lose a commit and lose their leader.
+// The ORMs of docs/database/orms.md, with its code, as three processes that migrate, lose a commit and lose their
+// leader.
 
 import assert from "node:assert/strict";
 import { mkdirSync, readdirSync } from "node:fs";
@@ -13,7 +14,7 @@ import { SqlCluster } from "../support/sql-cluster.js";
 import { SQL_ENV, sql } from "../support/sql-server.js";
 import { until } from "../support/until.js";
 
-const GUIDE = "docs/orms.md";
+const GUIDE = "docs/database/orms.md";
 
 interface App {
   readonly heading: string;
@@ -131,10 +132,10 @@ for (const [name, app] of Object.entries(APPS))
     for (const list of ["users", "owners"]) assert.deepEqual(await call(2, list), expected);
   });
 
-test("Knex's own command runs a migration with the files of docs/connecting.md, although a replica is down", async (t) => {
+test("Knex's own command runs a migration with the files of docs/database/connecting.md, although a replica is down", async (t) => {
   const project = await Example.prepare(t, "");
   await addOrmPackages(project.folder);
-  const [database, knexfile] = blocksOf("docs/connecting.md", "js");
+  const [database, knexfile] = blocksOf("docs/database/connecting.md", "js");
   project.write("database.js", database!);
   project.write("knexfile.js", knexfile!);
   mkdirSync(join(project.folder, "migrations"));

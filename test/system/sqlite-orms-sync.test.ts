@@ -1,5 +1,5 @@
-// Five libraries for better-sqlite3 on `connectSync`, with the code of docs/orms.md. They share three processes, which
-// lose their leader and then their majority.
+// Five libraries for better-sqlite3 on `connectSync`, with the code of docs/database/orms.md. They share three
+// processes, which lose their leader and then their majority.
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";
@@ -88,7 +88,7 @@ async function projectOf(t: TestContext): Promise<Example> {
   cpSync(join(ROOT, "test/orms/apps/sync"), project.folder, { recursive: true });
   project.write("database.js", readText("test/orms/apps/database.js"));
   project.write("server.js", readText("test/orms/apps/sync/server.js"));
-  for (const block of blocksOf("docs/orms.md", "js", "## Libraries on `connectSync`"))
+  for (const block of blocksOf("docs/database/orms.md", "js", "## Libraries on `connectSync`"))
     project.write(/^\/\/ (\S+)/.exec(block)![1]!, block);
   return project;
 }

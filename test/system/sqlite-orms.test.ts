@@ -11,7 +11,7 @@ import { Example, IDS } from "../support/example.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
-const GUIDE = "docs/sqlite.md";
+const GUIDE = "docs/database/guide.md";
 /** Prisma's tool would report its use, and download an engine that `generate` does not need. */
 const OFFLINE = { CHECKPOINT_DISABLE: "1", PRISMA_SCHEMA_ENGINE_BINARY: process.execPath };
 
@@ -63,7 +63,7 @@ function withHunk(program: string, hunk: string): string {
   return program.replace(without("+"), () => without("-"));
 }
 
-test("docs/sqlite.md can be followed: from a file to three processes, through a kill of the leader, and back", async (t) => {
+test("docs/database/guide.md can be followed: from a file to three processes, through a kill of the leader, and back", async (t) => {
   const { project, run } = await projectOf(t);
   const programs = programsOf(GUIDE);
   for (const [name, text] of programs) project.write(name, text);
@@ -163,9 +163,9 @@ test("the guide's single replica counts its visits", async (t) => {
   for (const visit of [1, 2]) assert.equal(await run({}, process.execPath, "visits.mjs"), `visit ${visit}`);
 });
 
-test("three processes move from createDatabase as docs/create-database.md says", async (t) => {
+test("three processes move from createDatabase as docs/other-sql/create-database.md says", async (t) => {
   const { project } = await projectOf(t);
-  const move = blocksOf("docs/create-database.md", "diff")[0]!;
+  const move = blocksOf("docs/other-sql/create-database.md", "diff")[0]!;
   const program = `
     import { writeFile } from "node:fs/promises";
     import { createClient } from "@libsql/client";

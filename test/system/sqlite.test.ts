@@ -30,8 +30,8 @@ test("examples/sqlite-shop: every order is there once, although the leader dies 
   assert.equal((await until(() => shop.ask(leader, "PUT", "/empty", ""))).status, 400);
 });
 
-test("docs/sqlite-commands.md can be followed to the end: the shop, its tests, an upgrade, a backup", async (t) => {
-  const document = "docs/sqlite-commands.md";
+test("docs/other-sql/named-commands.md can be followed to the end: the shop, its tests, an upgrade, a backup", async (t) => {
+  const document = "docs/other-sql/named-commands.md";
   const shop = await Example.prepare(t, "server.ts");
   const programs = programsOf(document);
   for (const [name, text] of programs) shop.write(name, text);

@@ -1,4 +1,4 @@
-# docs/deploying.md shows how to use these.
+# docs/etcd-server/deploying.md shows how to use these.
 
 # etcd for the etcd server, or sql for the database. A release cannot change it.
 product: etcd

@@ -9,7 +9,7 @@ Commands, which follow the URL:
 ${ACTIONS.map(({ name, argument = "", description }) => `  ${`${name} ${argument}`.padEnd(20)}${description}`).join("\n")}
 
 The token is in SYNOD_ADMIN_TOKEN or in --admin-token-file. With synod sql serve, the clients' SYNOD_TOKEN is enough
-for status and, unless it is read-only, for backup. See docs/admin.md.`;
+for status and, unless it is read-only, for backup. See docs/library/admin.md.`;
 
 export function adminCommand(): Command {
   return new Command("admin")

@@ -1,5 +1,5 @@
 // What a start does, for each data directory, settings and reply of the other members. The words of each row are those
-// of the tables in docs/starting.md.
+// of the tables in docs/etcd-server/starting.md.
 
 import assert from "node:assert/strict";
 import { mkdir, rm, writeFile } from "node:fs/promises";
@@ -230,8 +230,8 @@ for (const [row, cases] of Object.entries(TABLE)) {
   });
 }
 
-test("docs/starting.md has these rows", () => {
-  const rows = readText("docs/starting.md").match(/^\| (?!data directory)(?:[^|\n]+\|){4}$/gm);
+test("docs/etcd-server/starting.md has these rows", () => {
+  const rows = readText("docs/etcd-server/starting.md").match(/^\| (?!data directory)(?:[^|\n]+\|){4}$/gm);
   assert.deepEqual(
     rows,
     Object.keys(TABLE).map((row) => `| ${row} |`),

@@ -43,7 +43,8 @@ const OPTIONS = [
  * Starts a replica of an SQLite database. Throws a `TypeError` if an option is invalid. Other problems reject
  * `started()` and `ready()`, or resolve `crashed`.
  *
- * @deprecated Use `openDatabase` of `synod/database`. The data moves with a backup: see docs/create-database.md.
+ * @deprecated Use `openDatabase` of `synod/database`. The data moves with a backup: see
+ * docs/other-sql/create-database.md.
  */
 export function createDatabase(options: DatabaseOptions): ReplicatedDatabase {
   checkKnown("createDatabase", options, OPTIONS);

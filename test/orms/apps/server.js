@@ -1,5 +1,5 @@
 // One process of an application with users and their pets. The folders beside this file have it for each ORM, and the
-// test adds guide.js, which is that ORM's code in docs/orms.md.
+// test adds guide.js, which is that ORM's code in docs/database/orms.md.
 import assert from "node:assert/strict";
 import { createServer } from "node:http";
 import * as app from "./app.js";

@@ -1,4 +1,4 @@
-# SQLAlchemy and Alembic on the port. The test adds guide.py, which is the code in docs/orms.md.
+# SQLAlchemy and Alembic on the port. The test adds guide.py, which is the code in docs/database/orms.md.
 from unittest import TestCase
 
 from alembic import command

@@ -1,6 +1,6 @@
 // One start of Payload: `node payload.js push|generate|migrate 1|2`.
 // Version 2 adds or changes a column of a parent table.
-// The test adds guide.js and database.js from docs/orms.md.
+// The test adds guide.js and database.js from docs/database/orms.md.
 import assert from "node:assert/strict";
 import { buildConfig, getPayload, ValidationError } from "payload";
 import { database } from "./database.js";

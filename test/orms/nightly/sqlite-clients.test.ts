@@ -1,4 +1,4 @@
-// `openDatabase` with software that takes long to install or compile, connected as docs/orms.md shows.
+// `openDatabase` with software that takes long to install or compile, connected as docs/database/orms.md shows.
 import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { join, resolve } from "node:path";
@@ -12,7 +12,7 @@ import { start } from "../../support/process.js";
 import { addOrmPackages, ormPackages } from "../packages.js";
 
 const HERE = "test/orms/nightly";
-const GUIDE = "docs/orms.md";
+const GUIDE = "docs/database/orms.md";
 
 async function projectOf(t: TestContext, program: string): Promise<Example> {
   const project = await Example.prepare(t, program);

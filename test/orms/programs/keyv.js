@@ -1,4 +1,4 @@
-// Keyv on two replicas. The test adds guide.js, which is the code in docs/orms.md, for the first.
+// Keyv on two replicas. The test adds guide.js, which is the code in docs/database/orms.md, for the first.
 import assert from "node:assert/strict";
 import KeyvSqlite, { createSqlite3Driver } from "@keyv/sqlite";
 import Keyv from "keyv";

@@ -1,5 +1,5 @@
 // Everything that stays open, against every change of who its caller is and what that caller may do. The table is in
-// docs/etcd.md. Revoked certificates are tested with the listener.
+// docs/etcd-server/differences.md. Revoked certificates are tested with the listener.
 import assert from "node:assert/strict";
 import { type TestContext, test } from "node:test";
 import { jwtKeysOf, jwtTokens } from "../../../src/server/etcd/auth/jwt.js";

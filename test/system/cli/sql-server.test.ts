@@ -51,10 +51,10 @@ async function roundRobin(t: TestContext, urls: readonly string[]): Promise<stri
   return `http://127.0.0.1:${port}`;
 }
 
-test("docs/sql-server.md can be followed to the end", async (t) => {
+test("docs/database/server.md can be followed to the end", async (t) => {
   const project = await Example.prepare(t, "");
   symlinkSync(PROGRAM, join(project.folder, "synod"));
-  const commands = blocksOf("docs/sql-server.md", "sh")
+  const commands = blocksOf("docs/database/server.md", "sh")
     .join("")
     .replaceAll(/\b70([01])\$1/g, (_, row) => `$((70${row}0 + $1))`);
   const env = { PATH: `${project.folder}:${dirname(process.execPath)}:${process.env.PATH}` };

@@ -1,4 +1,5 @@
-// Runs the recipes for changing the members in docs/operations.md, with other addresses and data directories.
+// Runs the recipes for changing the members in docs/etcd-server/operations.md, with other addresses and data
+// directories.
 
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
@@ -64,7 +65,8 @@ describe("recipes", () => {
     return until(find, () => `${line} is not in\n${list}`, { everyMs: 200 });
   }
 
-  const recipe = (heading: string): string[] => blocksOf("docs/operations.md", "sh", `### ${heading}`);
+  const recipe = (heading: string): string[] =>
+    blocksOf("docs/etcd-server/operations.md", "sh", `### ${heading}`);
   const cluster = (...machines: readonly [string, number][]): string =>
     machines.map(([name, machine]) => `${name}=${urlOf(machine)}`).join(",");
   const first = (): string => cluster(["a", 1], ["b", 2], ["c", 3]);

@@ -1,4 +1,5 @@
-// The commands of docs/operations.md restore a cluster in its old place, with its old token, under a running client.
+// The commands of docs/etcd-server/operations.md restore a cluster in its old place, with its old token, under a
+// running client.
 
 import assert from "node:assert/strict";
 import { once } from "node:events";

@@ -1,6 +1,6 @@
-// The commands of docs/operations.md for two members and a witness, as real processes. Each of the three is killed in
-// turn under load, and the witness is replaced. Then the members are killed one after the other, so that each must go
-// on from what the new witness has.
+// The commands of docs/etcd-server/operations.md for two members and a witness, as real processes. Each of the three is
+// killed in turn under load, and the witness is replaced. Then the members are killed one after the other, so that each
+// must go on from what the new witness has.
 
 import assert from "node:assert/strict";
 import { existsSync, rmSync } from "node:fs";
@@ -24,7 +24,7 @@ type Name = (typeof NAMES)[number];
 test("two members and a witness survive the death of any one, and lose no acknowledged write", async (t) => {
   const folder = scratchFolder();
   const port = await freePorts([1, 2, 3, 11, 12, 13]);
-  const text = blocksOf("docs/operations.md", "sh", "## Two sites and a witness").join("");
+  const text = blocksOf("docs/etcd-server/operations.md", "sh", "## Two sites and a witness").join("");
   const commands = text
     .replaceAll(/10\.0\.(\d)\.1:2380/g, (_, site) => `127.0.0.1:${port + Number(site)}`)
     .replaceAll(/10\.0\.(\d)\.1:2379/g, (_, site) => `127.0.0.1:${port + 10 + Number(site)}`)

@@ -1,5 +1,6 @@
-// Decides who a replica is, from its settings, its data directory and what its peers reply. docs/starting.md has the
-// outcomes as a table. Rule: a directory that has taken part in a cluster keeps its id, whatever anybody says.
+// Decides who a replica is, from its settings, its data directory and what its peers reply.
+// docs/etcd-server/starting.md has the outcomes as a table. Rule: a directory that has taken part in a cluster keeps
+// its id, whatever anybody says.
 
 import { bytesEqual } from "../../../base/bytes.js";
 import {

@@ -1,5 +1,6 @@
-// A write and a read with each library for better-sqlite3. The test adds the files with-*.js from docs/orms.md.
-// The three ORMs number their tickets from one counter, so a stale read or half a transaction shows in the numbers.
+// A write and a read with each library for better-sqlite3. The test adds the files with-*.js from
+// docs/database/orms.md. The three ORMs number their tickets from one counter, so a stale read or half a transaction
+// shows in the numbers.
 import { setImmediate as otherRequests } from "node:timers/promises";
 import { Annotation, START, StateGraph } from "@langchain/langgraph";
 import { eq } from "drizzle-orm";
