@@ -1,4 +1,4 @@
-// Compiles and runs the code of docs/objects/guide.md and docs/objects/inspecting.md.
+// Compiles and runs the code of docs/objects/quick-start.md, docs/objects/guide.md and docs/objects/inspecting.md.
 // test/playground/chat.ts has the chat in browsers.
 import assert from "node:assert/strict";
 import { once } from "node:events";
@@ -13,6 +13,7 @@ import { exampleProject } from "../support/example-project.js";
 import { freePorts } from "../support/free-port.js";
 import { start } from "../support/process.js";
 
+const QUICK_START = "docs/objects/quick-start.md";
 const DOCUMENT = "docs/objects/guide.md";
 
 const MORE_TESTS = `
@@ -62,10 +63,11 @@ test("docs/objects/guide.md can be followed to the end: the chat, calls, an effe
   const chat = await exampleProject(t, "chat");
   const node = (...args: string[]) =>
     start(process.execPath, args, { cwd: chat.folder, env: { NODE_TEST_CONTEXT: undefined } }).succeeded();
-  const programs = programsOf(DOCUMENT);
+  const programs = new Map([...programsOf(QUICK_START), ...programsOf(DOCUMENT)]);
   const room = readText("examples/chat/room.ts");
   const server = readText("examples/chat/server.ts");
-  const [excerpt, ...calls] = blocksOf(DOCUMENT, "ts").filter((block) => !block.startsWith("//"));
+  const excerpt = blocksOf(QUICK_START, "ts").find((block) => !block.startsWith("//"));
+  const calls = blocksOf(DOCUMENT, "ts").filter((block) => !block.startsWith("//"));
   assert.equal(programs.get("room.ts"), room);
   assert.ok(server.includes(excerpt!));
   const [old, ...added] = blocksOf(DOCUMENT, "diff")[0]!.replace(/^[-+]/gm, "").split("\n");
