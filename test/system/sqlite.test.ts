@@ -1,4 +1,4 @@
-// The example and the guide of `synod/sqlite`, as three processes each.
+// The programs in the guide of `synod/sqlite`, as three processes each.
 import assert from "node:assert/strict";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -6,38 +6,29 @@ import { plainDatabase } from "../../src/sqlite/machines-for-tests.js";
 import { PROGRAM, ROOT } from "../support/checkout.js";
 import { blocksOf, programsOf } from "../support/document-examples.js";
 import { Example, IDS } from "../support/example.js";
+import { followCurls, orderDuringFailover } from "../support/example-requests.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
-test("examples/sqlite-shop: every order is there once, although the leader dies meanwhile", async (t) => {
-  const shop = await Example.start(t, "sqlite-shop");
-  await shop.allSay("listening");
-  const leader = await shop.says("leading");
-  const answers: string[] = [];
-  const customer = async (number: number) => {
-    let turn = number;
-    for (let i = 0; i < 20; i += 1) {
-      const { text } = await until(() => shop.ask(IDS[turn++ % 3]!, "PUT", `/${number}-${i}`, "tea"));
-      if (answers.push(text.trim()) === 80) await shop.kill(leader);
-    }
-  };
-  await Promise.all(Array.from({ length: 10 }, (_, number) => customer(number)));
-  shop.launch(leader);
-  for (const id of IDS) {
-    const orders = JSON.parse((await until(() => shop.ask(id, "GET", "/"))).text) as object[];
-    assert.deepEqual(orders.map((order) => JSON.stringify(order)).sort(), answers.sort());
-  }
-  assert.equal((await until(() => shop.ask(leader, "PUT", "/empty", ""))).status, 400);
+const GUIDE = "docs/other-sql/named-commands.md";
+
+test("the guide's shop with idempotency keys has every order once, although the leader dies meanwhile", async (t) => {
+  const name = "idempotent-shop.ts";
+  const shop = await Example.prepare(t, name);
+  shop.write(name, programsOf(GUIDE).get(name)!);
+  for (const id of IDS) shop.launch(id);
+  await orderDuringFailover(shop);
+  const [order, retried] = await followCurls(shop, GUIDE, "## Retrying with idempotency keys");
+  assert.deepEqual(retried, order);
 });
 
 test("docs/other-sql/named-commands.md can be followed to the end: the shop, its tests, an upgrade, a backup", async (t) => {
-  const document = "docs/other-sql/named-commands.md";
   const shop = await Example.prepare(t, "server.ts");
-  const programs = programsOf(document);
+  const programs = programsOf(GUIDE);
   for (const [name, text] of programs) shop.write(name, text);
   const node = (...args: string[]) =>
     start(process.execPath, args, { cwd: shop.folder, env: { NODE_TEST_CONTEXT: undefined } }).succeeded();
-  const commands = blocksOf(document, "sh").join("").split("\n");
+  const commands = blocksOf(GUIDE, "sh").join("").split("\n");
   const curls = commands.flatMap((line) => {
     const [, body, id, path] = /^curl (?:-d (\S+) )?127\.0\.0\.1:701(\d)(\S+)$/.exec(line) ?? [];
     return id === undefined ? [] : () => shop.ask(Number(id), body ? "POST" : "GET", path!, body);
@@ -50,7 +41,7 @@ test("docs/other-sql/named-commands.md can be followed to the end: the shop, its
   assert.equal(await order!(), "1\n");
   assert.match(await list!(), /^\[\{"id":1,"item":"tea","at":\d{13}\}\]\n$/);
 
-  const changes = blocksOf(document, "diff").join("").trimEnd().split("\n");
+  const changes = blocksOf(GUIDE, "diff").join("").trimEnd().split("\n");
   let server = programs.get("server.ts")!;
   let last = "";
   for (const line of changes) {
