@@ -1,12 +1,15 @@
-// The guide of `synod/drizzle` and its example, with migrations from the real drizzle-kit, as three processes.
+// The blog as three processes: examples/blog on `openDatabase`, and the guide of `synod/drizzle` with migrations from
+// the real drizzle-kit.
 import assert from "node:assert/strict";
-import { symlinkSync } from "node:fs";
+import { cpSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { migrationsIn } from "../../src/sql/migrations/migration-folder.js";
+import { addOrmPackages } from "../orms/packages.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { blocksOf, programsOf } from "../support/document-examples.js";
 import { Example, IDS } from "../support/example.js";
+import { followCurls } from "../support/example-requests.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
@@ -23,12 +26,50 @@ interface Post {
 
 const sqlIn = (folder: string): string[] => migrationsIn(folder).map(({ sql }) => sql);
 
-test("the guide shows the files of the example", () => {
-  const withoutOpening = (text: string) => text.slice(text.indexOf("\n"));
-  for (const [name, text] of programsOf(GUIDE)) {
-    if (name.endsWith(".test.ts")) continue;
-    assert.equal(withoutOpening(text), withoutOpening(readText(`examples/blog/${name}`)));
+test("examples/blog: posts survive a failover, and a rejected post leaves nothing behind", async (t) => {
+  const blog = await Example.prepare(t, "server.ts");
+  await addOrmPackages(blog.folder);
+  cpSync(join(ROOT, "examples/blog"), blog.folder, {
+    recursive: true,
+    filter: (path) => !path.endsWith("data"),
+  });
+  blog.write("server.ts", readText("examples/blog/server.ts"));
+  for (const id of IDS) blog.launch(id);
+  await blog.allSay("listening");
+  const responses = await followCurls(blog, "examples/README.md", "## Calling the blog");
+  assert.deepEqual(responses.at(-1), [{ title: "Hello", author: "ada" }]);
+
+  const leader = await blog.says("leading");
+  const survivor = IDS.find((id) => id !== leader)!;
+  await blog.kill(leader);
+  const post = async (path: string, body: string) =>
+    (await until(() => blog.ask(survivor, "POST", path, body))).status;
+  const draft = { authorId: 1, title: "Again", body: "more news", tags: ["a", "b"] };
+  assert.equal(await post("/users", "ada"), 400);
+  assert.equal(await post("/posts", "{"), 400);
+  assert.equal(await post("/posts", JSON.stringify({ ...draft, authorId: 2 })), 400);
+  assert.equal(await post("/posts", JSON.stringify({ ...draft, tags: ["a", "a"] })), 400);
+  assert.equal(await post("/posts", JSON.stringify(draft)), 200);
+
+  blog.launch(leader);
+  await blog.allSay("listening");
+  for (const id of IDS) {
+    const get = async (path: string) => JSON.parse((await until(() => blog.ask(id, "GET", path))).text);
+    const feed: Post[] = await get("/posts");
+    const summaries = feed.map(({ title, author, tags }) => `${title} by ${author.name}: ${tags.length}`);
+    assert.deepEqual(summaries, ["Again by ada: 2", "Hello by ada: 1"]);
+    assert.deepEqual(await get("/search?q=news%22"), [{ title: "Again", author: "ada" }]);
   }
+});
+
+// So the next test also shows that the example's migrations are those that drizzle-kit generates from its schema.
+test("the guide has the same schema as the example", () => {
+  const withoutOpening = (text: string) => text.slice(text.indexOf("\n"));
+  for (const name of ["schema.ts", "drizzle.config.ts"])
+    assert.equal(
+      withoutOpening(programsOf(GUIDE).get(name)!),
+      withoutOpening(readText(`examples/blog/${name}`)),
+    );
 });
 
 test("docs/other-sql/drizzle.md can be followed: a parent table is rebuilt under load, and no row is lost", async (t) => {
@@ -55,10 +96,7 @@ test("docs/other-sql/drizzle.md can be followed: a parent table is rebuilt under
     if (answer !== null) assert.equal(answer.status, 200, answer.text);
     return answer && (JSON.parse(answer.text) as T);
   };
-  const curls = blocksOf(GUIDE, "sh", "## Running it").join("");
-  const answers: unknown[] = [];
-  for (const [, body, id, path] of curls.matchAll(/^curl (?:-d '(.*)' )?'?127\.0\.0\.1:701(\d)([^\s']+)/gm))
-    answers.push(await until(() => ask(Number(id), path!, body)));
+  const answers = await followCurls(blog, GUIDE, "## Running three replicas");
   assert.deepEqual(answers.at(-1), [{ title: "Hello", author: "ada" }]);
 
   // Each writer adds a user, then a post with two tags. A request that fails may or may not have had its effect.

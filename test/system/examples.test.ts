@@ -1,8 +1,32 @@
-// Runs the programs in examples/, each as three processes, of which each in turn is killed: so the leader dies as well.
+// Runs the single-file programs in examples/, each as three processes, and kills some of them.
 
 import assert from "node:assert/strict";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { test } from "node:test";
+import { ROOT, readText } from "../support/checkout.js";
 import { Example, IDS } from "../support/example.js";
+import { followCurls, orderDuringFailover } from "../support/example-requests.js";
+
+const INDEX = "examples/README.md";
+
+test("the index links to every example, and has its command", () => {
+  const index = readText(INDEX);
+  for (const name of readdirSync(join(ROOT, "examples"))) {
+    if (name === "README.md" || name === "data") continue;
+    const command = name.endsWith(".ts") ? `node ${name} 1` : `cd ${name} && node server.ts 1`;
+    assert.ok(index.includes(`[${name}](${name}`), name);
+    assert.ok(index.includes(command), command);
+  }
+});
+
+test("examples/sqlite-shop: every order is there once, although the leader dies meanwhile", async (t) => {
+  const shop = await Example.start(t, "sqlite-shop");
+  await orderDuringFailover(shop);
+  const [order, retried, orders] = await followCurls(shop, INDEX, "## Calling the shop");
+  assert.deepEqual(retried, order);
+  assert.deepEqual((orders as unknown[])[0], order);
+});
 
 test("examples/job-queue: jobs are done whichever replica dies", async (t) => {
   const queue = await Example.start(t, "job-queue");
