@@ -15,7 +15,7 @@ test("the page can be followed to the end, and no log has a credential", { timeo
   const folder = scratchFolder();
   writeFileSync(join(folder, "synod"), '#!/bin/sh\nexec "$NODE" "$PROGRAM" "$@"\n', { mode: 0o700 });
   const port = await freePorts([1, 2, 3, 11, 12, 13]);
-  const commands = blocksOf("docs/backups.md", "sh", "## Try it in an object store")
+  const commands = blocksOf("docs/backups.md", "sh", "## Example: encrypted backups in S3")
     .join("")
     .replace(/:23([78])(\d|\$1)/g, (_, row, n) => `:$((${port + (row === "8" ? 10 : 0)} + ${n}))`);
   const env = {
@@ -33,7 +33,7 @@ test("the page can be followed to the end, and no log has a credential", { timeo
 });
 
 test("a mistake is undone from an encrypted archive in the store", { timeout: 400_000 }, (t) =>
-  followUndo(t, "## The etcd server", process.env, (commands) =>
+  followUndo(t, "## Recover deleted keys in the etcd server", process.env, (commands) =>
     commands
       .replace("place=backups", "place=s3://backups/undo/; age-keygen -o key")
       .replace("--backup-dir", () => "--backup-recipient $(age-keygen -y key) --backup-dir")

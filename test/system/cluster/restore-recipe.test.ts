@@ -21,7 +21,7 @@ test("after a restore, clients are told, fencing tokens grow, and no other resto
     await cluster.close();
   });
   const { folder } = cluster;
-  const [save, recipe] = blocksOf("docs/backups.md", "sh", "## Back up and restore the server");
+  const [save, recipe] = blocksOf("docs/backups.md", "sh", "## Back up and restore the etcd server");
   const run = (commands: string, i: number, dataDir = `new-${i}`): Running => {
     const here = commands
       .replace(/^members=.*/, `members=${cluster.initialCluster()}`)
