@@ -49,13 +49,13 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "watch",
-    description: "Prints changes of keys as they happen",
+    description: "Prints changes to keys as they happen",
     programFlags: "all",
     load: async () => (await import("./client/watch-command.js")).watch(),
   },
   {
     name: "lease",
-    description: "Creates, renews, lists and ends leases",
+    description: "Grants, renews, lists and revokes leases",
     programFlags: "all",
     load: async () => (await import("./client/lease-commands.js")).lease(),
   },
@@ -67,7 +67,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "elect",
-    description: "Takes part in an election, or prints who leads",
+    description: "Takes part in an election, or prints its leader",
     programFlags: "all",
     load: async () => (await import("./client/lock-commands.js")).elect(),
   },
@@ -85,7 +85,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "defrag",
-    description: "Gives the unused space of the endpoints' stores back to the file system",
+    description: "Defragments the endpoints' stores, releasing unused space to the file system",
     programFlags: "all",
     load: async () => (await import("./client/cluster-commands.js")).defrag(),
   },
@@ -121,7 +121,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "snapshot",
-    description: "Saves and verifies backups, and creates new clusters from them",
+    description: "Saves, verifies and restores backups, and performs point-in-time recovery",
     programFlags: "all",
     load: async () => (await import("./snapshot/snapshot-commands.js")).snapshot(),
   },
@@ -163,7 +163,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "serve",
-    description: "Runs one member of a cluster",
+    description: "Runs one member of an etcd-compatible cluster",
     programFlags: [],
     load: async () => (await import("./serve/serve-command.js")).serveCommand(),
   },
@@ -175,7 +175,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "admin",
-    description: "Shows and operates a database, objects or a state machine, through an admin port",
+    description: "Inspects and manages a database, objects or a state machine through its admin port",
     programFlags: [],
     load: async () => (await import("./admin/admin-command.js")).adminCommand(),
   },
@@ -187,7 +187,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "playground",
-    description: "Opens a page on which to try out Paxos, step by step",
+    description: "Opens a web page for exploring Paxos step by step",
     programFlags: [],
     load: async () => (await import("./playground/playground-command.js")).playgroundCommand(),
   },
@@ -206,7 +206,7 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "reset-root-password",
-    description: "Replaces a lost password of root, given a member's data directory",
+    description: "Resets a lost root password, using a member's data directory",
     programFlags: [],
     load: async () => (await import("./offline/reset-password-command.js")).resetPasswordCommand(),
   },

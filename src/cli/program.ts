@@ -9,7 +9,9 @@ import { CLIENT_SETTINGS, strayVariables } from "./variables.js";
 /** Loads the commands that `args` names. The others are only listed. */
 export async function buildProgram(args: readonly string[]): Promise<Command> {
   const program = new Command("synod")
-    .description("A linearizable key-value store on Multi-Paxos, compatible with etcd's v3 API")
+    .description(
+      "Multi-Paxos for TypeScript: a replicated SQLite database, an etcd-compatible server, replicated objects, and a library for your own state machine",
+    )
     .usage("<command> [options]")
     // The flags and arguments of other commands are not known without loading them.
     .configureHelp({ subcommandTerm: (command) => command.name() })

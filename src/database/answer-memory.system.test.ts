@@ -13,7 +13,7 @@ import { plainQuery } from "./tasks/runner.js";
 
 const TOTAL = 8 << 20;
 const LARGE = "SELECT randomblob(500000)";
-const TAKEN = { code: "SQLITE_BUSY", message: /taken the memory/ };
+const TAKEN = { code: "SQLITE_BUSY", message: /are using the memory/ };
 
 test("packed rows have the values of plain ones", () =>
   onCluster(async ({ client, program }) => {

@@ -48,5 +48,5 @@ test("a URL that clients could not use is refused", () => {
   const options = { address: "127.0.0.1:0", authToken: "0123456789abcdef" };
   assert.equal(checkListenOptions({ ...options, url: `${OWN}/` }).url, OWN);
   for (const url of ["", "db-1:8080", "libsql://db-1", "http://0.0.0.0:1", `${OWN}/path`])
-    assert.throws(() => checkListenOptions({ ...options, url }), /the option url/);
+    assert.throws(() => checkListenOptions({ ...options, url }), /the url option/);
 });

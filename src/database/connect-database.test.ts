@@ -92,7 +92,7 @@ test("values, ids, errors and interrupts are those of a local connection", async
     errno: 19,
   });
   setImmediate(() => connection.interrupt());
-  await assert.rejects(run(ENDLESS), { errno: 9, message: /client has gone/ });
+  await assert.rejects(run(ENDLESS), { errno: 9, message: /client cancelled it/ });
 });
 
 test("a write gives way to a read for which a transaction waits", async (t) => {
@@ -154,7 +154,7 @@ test("a token that cannot be read for a moment fails no later call, and never le
   const { run } = await scene(t, () => token);
   await run("BEGIN");
   token = FULL;
-  for (const sql of [INSERT, "COMMIT"]) await assert.rejects(run(sql), /authToken has failed/);
+  for (const sql of [INSERT, "COMMIT"]) await assert.rejects(run(sql), /authToken callback failed/);
   await run(INSERT);
   token = "";
   assert.equal(await run("SELECT count(*) FROM t"), 1);
@@ -184,7 +184,7 @@ test("mistakes get errors that name them", async (t) => {
   const urls = [`http://127.0.0.1:${port}`];
   await assert.rejects(
     select({ urls, authToken: FULL, failoverTimeoutMs: 100 }),
-    /no replica has worked.*127\.0\.0\.1/,
+    /no replica was available.*127\.0\.0\.1/,
   );
   // Like Synod 0.6.0, it has only the routes of Hrana.
   const old = createServer((request, response) => {

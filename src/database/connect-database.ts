@@ -57,7 +57,7 @@ function tokenSource(authToken: ConnectOptions["authToken"]): () => string {
       token = read();
     } catch (error) {
       if (token === null)
-        throw new SqlError("UNAUTHORIZED", `the function authToken has failed: ${messageOf(error)}`);
+        throw new SqlError("UNAUTHORIZED", `the authToken callback failed: ${messageOf(error)}`);
     }
     return token;
   };

@@ -138,7 +138,7 @@ test("Y2: a network and a start that need the program's thread are refused, and 
   const network = { async open() {}, connect() {}, disconnect() {}, send() {}, async close() {} };
   assert.throws(
     start(t, { dataDir: scratchFolder(), id: 1, members: { 1: "a" }, network }).connectSync,
-    /option network/,
+    /network option/,
   );
   const bucket = await startMockBucket();
   t.after(() => bucket.close());
@@ -200,7 +200,7 @@ test("what cannot work names the way out", (t) => {
   assert.throws(() => db.loadExtension("vec0"), /function\(\)/);
   assert.throws(() => db.table("files", {}), /json_each/);
   assert.throws(() => db.serialize(), /snapshot/);
-  assert.throws(() => db.backup("copy.db"), /option backups/);
+  assert.throws(() => db.backup("copy.db"), /backups option/);
   assert.throws(() => database.connectSync("app.db" as never), /no file name/);
   assert.throws(() => database.connectSync({ timeout: -1 }), /"timeout"/);
 });

@@ -56,7 +56,7 @@ test("a database in memory starts from a backup or a file", async (t) => {
 
 test("a member of a cluster cannot be in memory, where it would forget its promises", () => {
   const options = { dataDir: ":memory:", id: 1, members: { 1: "127.0.0.1:7001" } };
-  assert.throws(() => openDatabase(options), /remove the option id/);
+  assert.throws(() => openDatabase(options), /remove the id option/);
 });
 
 for (const open of [opened, connected])
@@ -92,7 +92,7 @@ for (const open of [opened, connected])
       const { database, client } = await open(t);
       assert.throws(() => database.watch(Promise.resolve() as never), /needs a function/);
       for (const tables of ["orders", [], [{}]])
-        assert.throws(() => database.watch(() => 1, { tables } as never), /tables must list names/);
+        assert.throws(() => database.watch(() => 1, { tables } as never), /tables must list SQL table names/);
       await assert.rejects(
         database.watch(() => 1, { tables: ["ordres"] }).next(),
         /"ordres", but there is no such/,

@@ -201,7 +201,7 @@ test("a directory is open once, also for another copy of the module, until it is
   const copy = createRequire(import.meta.url)(join(ROOT, "dist/cjs/database/index.js"));
   symlinkSync(dataDir, `${dataDir}-link`, "junction");
   assert.equal(copy.openDatabase({ dataDir: `${dataDir}-link` }), database);
-  assert.throws(() => openDatabase({ dataDir, id: 2 }), /another value of the option id/);
+  assert.throws(() => openDatabase({ dataDir, id: 2 }), /a different id option/);
   await assert.rejects(database.addMember({ address: "127.0.0.1:1" }), /has no port/);
   const options = { address: "127.0.0.1:0", authToken: "a".repeat(16) };
   const listener = await database.listen(options);

@@ -393,13 +393,13 @@ test("connections with temporary tables and waiting writers are limited", () =>
     const streams = [];
     while (streams.length < MOST_TEMPORARY_STREAMS) streams.push(await client.begin(create));
     for (const sql of [create, "CREATE TABLE temp.x (a)"])
-      await assert.rejects(client.begin(sql), /connections have temporary tables/);
+      await assert.rejects(client.begin(sql), /connections already have temporary tables/);
     await streams[0]!.close();
     await client.begin(create);
     await client.begin();
     for (let i = 0; i < MOST_WAITING_WRITERS; i += 1)
       void sessions.writers.turn({ isGone: false }, Number.POSITIVE_INFINITY);
-    await assert.rejects(client.execute(TABLE), /writers are waiting already/);
+    await assert.rejects(client.execute(TABLE), /writers are already waiting/);
   }));
 
 test("the limit on connections with temporary tables holds for calls that arrive together", () =>

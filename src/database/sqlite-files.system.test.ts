@@ -192,7 +192,7 @@ for (const [own, other] of [
     const before = filesIn(options.dataDir);
     const refused = other(options);
     refused.once("fault", () => {});
-    await assert.rejects(clientOf(t, refused), new RegExp(`has data of ${own.name}.*option restore`));
+    await assert.rejects(clientOf(t, refused), new RegExp(`contains data from ${own.name}.*restore option`));
     await refused.close();
     assert.deepEqual(filesIn(options.dataDir), before);
     const restore = own === openDatabase ? newPath() : backup;

@@ -66,7 +66,7 @@ for (const bundler of ["--turbopack", "--webpack"]) {
       edit("app/page.jsx", "await connection();", "");
       const refused = node([NEXT, "build", bundler]);
       assert.equal(await refused.ended, 1);
-      assert.match(refused.output, /Synod starts no replica/);
+      assert.match(refused.output, /Synod does not start a replica/);
       example.write("app/page.jsx", page);
       assert.doesNotMatch(await node([NEXT, "build", bundler]).succeeded(), /warning/i);
       assert.equal(existsSync(join(example.folder, "data")), false);
@@ -124,7 +124,10 @@ test("SvelteKit builds without a replica, runs on three processes, and keeps one
   example.write("vite.config.js", SVELTEKIT_CONFIG);
   example.write("src/app.html", "<html><head>%sveltekit.head%</head><body>%sveltekit.body%</body></html>");
   edit("src/routes/+server.js", "export", "export const prerender = true; export");
-  await assert.rejects(node([VITE, "build"]).succeeded(), /Synod starts no replica in SvelteKit's build/);
+  await assert.rejects(
+    node([VITE, "build"]).succeeded(),
+    /Synod does not start a replica in SvelteKit's build/,
+  );
   edit("src/routes/+server.js", "true", "false");
   await node([VITE, "build"], { REPLICA: "1" }).succeeded();
   assert.equal(existsSync(join(example.folder, "data")), false);

@@ -48,7 +48,7 @@ export const ACTIONS: readonly Action[] = [
   },
   {
     name: "activity",
-    description: "shows who has a database's write lock, and this replica's transactions and statements",
+    description: "shows who holds a database's write lock, and this replica's transactions and statements",
     takesJson: true,
     async run(client, _argument, { json }) {
       const activity = await client.read<Activity>("activity", "writeLock");
@@ -60,7 +60,7 @@ export const ACTIONS: readonly Action[] = [
   {
     name: "kill",
     argument: "ID",
-    description: "ends one of those, and rolls it back",
+    description: "aborts a transaction or statement that activity lists, and rolls it back",
     run: async (client, id) => print([await client.run("kill", { id })]),
   },
   {
@@ -72,7 +72,7 @@ export const ACTIONS: readonly Action[] = [
   {
     name: "remove-member",
     argument: "NAME",
-    description: "removes the member with this name or id for good",
+    description: "permanently removes the member with this name or id",
     run: async (client, member) => print([await client.run("remove-member", { member })]),
   },
   {

@@ -16,7 +16,7 @@ export interface AdminFlags {
 
 const TIMEOUT_MS = 10_000;
 const NOT_ADMIN =
-  "give the address of the option admin, or a port of synod sql serve, of Synod 0.7.0 or later";
+  "use the address set in the admin option, or a port of synod sql serve (requires Synod 0.7.0 or later)";
 
 export class AdminClient {
   readonly #url: URL;
@@ -78,14 +78,14 @@ export class AdminClient {
       if (error instanceof CommandFailed) throw error;
       if (error instanceof NotSent)
         throw new CommandFailed(
-          `${error.message}: check the URL${url.protocol === "https:" ? " and --cacert" : ""}, and that the replica runs`,
+          `${error.message}: check the URL${url.protocol === "https:" ? " and --cacert" : ""}, and that the replica is running`,
         );
       const reason = signal?.aborted ? `no answer within ${TIMEOUT_MS / 1000} s` : messageOf(error);
       const advice =
         method === "POST"
-          ? "it may have taken effect, so look at the status"
+          ? "it may have taken effect, so check the status"
           : "check the URL, or ask another replica";
-      throw new CommandFailed(`the request to ${url.origin} has failed (${reason}): ${advice}`);
+      throw new CommandFailed(`the request to ${url.origin} failed (${reason}): ${advice}`);
     }
   }
 
@@ -93,7 +93,7 @@ export class AdminClient {
     const reason = await lineOf(response);
     if (response.statusCode === 401)
       return new CommandFailed(
-        `the admin token is ${this.#token === undefined ? "missing" : "wrong, or the server has none"}: set SYNOD_ADMIN_TOKEN to that of the replica, or give --admin-token-file`,
+        `the admin token is ${this.#token === undefined ? "missing" : "wrong, or the server has none"}: set SYNOD_ADMIN_TOKEN to the replica's admin token, or pass --admin-token-file`,
       );
     return response.headers["content-type"]?.startsWith("text/plain")
       ? new CommandFailed(reason)
@@ -101,7 +101,7 @@ export class AdminClient {
   }
 
   #notAdminPort(): CommandFailed {
-    return new CommandFailed(`${this.#url.href} is no admin port: ${NOT_ADMIN}`);
+    return new CommandFailed(`${this.#url.href} is not an admin port: ${NOT_ADMIN}`);
   }
 }
 

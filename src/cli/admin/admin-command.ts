@@ -8,7 +8,7 @@ const HELP = `
 Commands, which follow the URL:
 ${ACTIONS.map(({ name, argument = "", description }) => `  ${`${name} ${argument}`.padEnd(20)}${description}`).join("\n")}
 
-The token is in SYNOD_ADMIN_TOKEN or in --admin-token-file. With synod sql serve, the clients' SYNOD_TOKEN is enough
+Pass the token in SYNOD_ADMIN_TOKEN or --admin-token-file. With synod sql serve, the clients' SYNOD_TOKEN is enough
 for status and, unless it is read-only, for backup. See docs/library/admin.md.`;
 
 export function adminCommand(): Command {

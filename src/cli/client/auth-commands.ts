@@ -17,12 +17,15 @@ const formOf = (name: string, description: string) => ({
 
 export function auth(): Command {
   return commandGroup("auth", [
-    reportCommand(formOf("enable", "Makes all clients log in. The user root must exist"), () => enable),
-    reportCommand(formOf("disable", "Lets everybody do everything again"), () => async (to) => {
-      await to.write(AuthDefinition, methods.authDisable, {});
-      print(["Authentication Disabled\n"]);
-      return null;
-    }),
+    reportCommand(formOf("enable", "Requires all clients to log in. The root user must exist"), () => enable),
+    reportCommand(
+      formOf("disable", "Disables authentication, giving all clients full access"),
+      () => async (to) => {
+        await to.write(AuthDefinition, methods.authDisable, {});
+        print(["Authentication Disabled\n"]);
+        return null;
+      },
+    ),
     reportCommand(
       { ...formOf("status", "Shows whether clients must log in"), hasFields: false },
       () => async (to) => {

@@ -146,8 +146,8 @@ function failureText(error: unknown): string {
 }
 
 const DEFRAG_HELP = `
-Members go on serving meanwhile. Compact first, because the history of keys takes space too. If --command-timeout
-passes, the member still finishes.`;
+Members keep serving requests. Compact first, because the key history takes space too. If --command-timeout
+expires, the member still finishes.`;
 
 export function defrag(): Command {
   const command = new Command("defrag")

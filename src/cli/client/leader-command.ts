@@ -28,7 +28,7 @@ function lease(): Command {
     .argument("<length>", "such as 500ms, or off")
     .option(
       "--drift <share>",
-      "by how much a clock may run too fast or too slowly (default: as before, or 10%)",
+      "maximum clock drift to tolerate, in either direction (default: unchanged, or 10%)",
     );
   return command.action(async (length: string) => {
     const flags = command.optsWithGlobals<ClientFlags & { readonly drift?: string }>();

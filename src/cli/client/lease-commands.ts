@@ -57,7 +57,7 @@ function grant(): Command {
 }
 
 function revoke(): Command {
-  const command = subcommand("revoke", "Ends a lease and deletes its keys", "[options] <lease ID>");
+  const command = subcommand("revoke", "Revokes a lease and deletes its keys", "[options] <lease ID>");
   return command.action(async () => {
     const flags = command.optsWithGlobals<ClientFlags>();
     const printer = leasePrinter(flags.writeOut);
@@ -70,10 +70,11 @@ function revoke(): Command {
 }
 
 function timeToLive(): Command {
-  const command = subcommand("timetolive", "Shows how long a lease lasts", "[options] <lease ID>").option(
-    "--keys",
-    "show the keys of the lease",
-  );
+  const command = subcommand(
+    "timetolive",
+    "Shows a lease's remaining time to live",
+    "[options] <lease ID>",
+  ).option("--keys", "show the keys of the lease");
   return command.action(async () => {
     const flags = command.optsWithGlobals<ClientFlags & { keys?: boolean }>();
     const printer = leasePrinter(flags.writeOut);

@@ -6,17 +6,17 @@ import { renderTable } from "../format/text-table.js";
 import { type ClientFlags, print, withConnection } from "./session.js";
 
 const HELP = `
-A limit has the name of its flag of synod serve, such as quota-backend-bytes. The smallest of the members' flags holds,
-unless the limit is set with this command.`;
+Each limit is named after its synod serve flag, such as quota-backend-bytes. The smallest value among the members
+applies, unless the limit is set with this command.`;
 
 export function limits(): Command {
   const show = new Command("show").description("Shows the limits, and how much of the quota is used");
   const set = new Command("set")
-    .description("Sets a limit, whatever the members' flags say")
+    .description("Sets a limit, overriding the members' flags")
     .argument("<name>")
     .argument("<value>", "0 turns the limit off");
   const reset = new Command("reset")
-    .description("Lets the members' flags decide a limit again")
+    .description("Resets a limit to the value from the members' flags")
     .argument("<name>");
   show.action(async () => {
     const flags = show.optsWithGlobals<ClientFlags>();

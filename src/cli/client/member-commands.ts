@@ -157,7 +157,11 @@ function update(): Command {
 }
 
 function promote(): Command {
-  const command = subcommand("promote", "Gives a learner its vote", "[options] <member ID or name>");
+  const command = subcommand(
+    "promote",
+    "Promotes a learner to a voting member",
+    "[options] <member ID or name>",
+  );
   return command.action(async () => {
     const flags = command.optsWithGlobals<ClientFlags>();
     const printer = memberPrinter(flags.writeOut);
@@ -172,10 +176,10 @@ function promote(): Command {
 
 const REPLACE_HELP = `
 The new member first copies the data, and then takes over the vote of the old one, which is removed. The old member may
-be down. The replacement goes on if this command ends; the same command then shows how far it is.`;
+be down. The replacement continues if this command exits; run the same command again to see its progress.`;
 
 function replace(): Command {
-  const command = subcommand("replace", "Replaces a member by a new one", "[options] <member ID or name>")
+  const command = subcommand("replace", "Replaces a member with a new one", "[options] <member ID or name>")
     .option(PEER_URLS, "URL at which the other members reach the new one (default: that of the old one)")
     .addHelpText("after", REPLACE_HELP);
   return command.action(async () => {

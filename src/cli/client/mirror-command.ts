@@ -22,7 +22,7 @@ const COUNT_MS = 30_000;
 
 const HELP = `
 The source is --endpoints; either cluster may be Synod or etcd. Values are copied, but not revisions, leases or users,
-and keys that only the destination has stay. Each later revision becomes one transaction, unless it has more than
+and keys only in the destination are kept. Each later revision becomes one transaction, unless it has more than
 --max-txn-ops changes. Outside of a terminal, the number of copied keys and changes is printed every 30 seconds.`;
 
 interface MirrorFlags extends ClientFlags {
@@ -51,7 +51,12 @@ export function makeMirror(): Command {
     .option("--dest-prefix <prefix>", "replace --prefix with this in the destination")
     .addOption(noPrefix)
     .option("--rev <revision>", "copy only the changes from this revision on", integerFlag("--rev"), 0)
-    .option("--max-txn-ops <count>", "most changes in one transaction", integerFlag("--max-txn-ops"), 128)
+    .option(
+      "--max-txn-ops <count>",
+      "maximum number of changes per transaction",
+      integerFlag("--max-txn-ops"),
+      128,
+    )
     .option("--dest-cacert <file>", "--cacert for the destination")
     .option("--dest-cert <file>", "--cert for the destination")
     .option("--dest-key <file>", "--key for the destination")

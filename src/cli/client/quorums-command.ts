@@ -10,7 +10,7 @@ import { integerFlag } from "./request-commands.js";
 import { type ClientFlags, print } from "./session.js";
 
 const HELP = `
-If only one size is given, the other is as small as possible. Together they must be more than there are members.
+If only one size is given, the other is as small as possible. Their sum must exceed the number of members.
 Without options, the sizes are only shown if the output is a terminal. Otherwise both become majorities, with a warning.`;
 
 interface QuorumFlags extends ClientFlags {

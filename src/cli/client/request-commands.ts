@@ -50,7 +50,7 @@ export function getCommand(): Command {
     .option("--print-value-only", 'Only write values when using the "simple" output format')
     .option("--rev <revision>", "Specify the kv revision", integerFlag("--rev"), 0)
     .option("--sort-by <target>", "Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION", "")
-    .option("--stream", 'Receive the keys in pieces, which the "simple" output format prints as they arrive')
+    .option("--stream", 'Receive the keys in chunks, which the "simple" output format prints as they arrive')
     .allowExcessArguments();
 }
 

@@ -33,7 +33,7 @@ function add(): Command {
 
 function remove(): Command {
   return reportCommand(
-    forOneRole("delete", "Deletes a role, and takes it away from its users"),
+    forOneRole("delete", "Deletes a role, and revokes it from its users"),
     ([role = ""]) =>
       (to) =>
         changed(to.write(AuthDefinition, methods.roleDelete, { role }), `Role ${role} deleted`),
@@ -66,7 +66,7 @@ function list(): Command {
 function withRangeFlags(command: Command): Command {
   return command
     .option("--prefix", "all keys that begin with the key")
-    .option("--from-key", "all keys from the key on");
+    .option("--from-key", "all keys greater than or equal to the key");
 }
 
 function rangeOf(key: string, end: string | undefined, flags: KeyFlags): KeyRange {
@@ -100,7 +100,7 @@ function grantPermission(): Command {
 function revokePermission(): Command {
   const form = {
     name: "revoke-permission",
-    description: "Takes a permission away from a role. The keys must be given as they were granted",
+    description: "Revokes a permission from a role. The keys must be given as they were granted",
     usage: "<role> <key> [endkey]",
     otherwise: "role revoke-permission command requires role name and key [endkey] as its argument",
   };

@@ -78,7 +78,7 @@ export function addClientFlags(program: Command): void {
     .addOption(
       durationOption(
         "--keepalive-time",
-        "silence after which a server is pinged, at least 6s; 0 sends no pings",
+        "idle time after which a server is pinged, at least 6s; 0 sends no pings",
         6_000,
       ),
     )

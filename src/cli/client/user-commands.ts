@@ -113,7 +113,7 @@ function passwd(): Command {
 function grantRole(): Command {
   const form = {
     name: "grant-role",
-    description: "Gives a role to a user",
+    description: "Grants a role to a user",
     usage: "<user> <role>",
     otherwise: "user grant command requires user name and role name as its argument",
   };
@@ -131,7 +131,7 @@ function grantRole(): Command {
 function revokeRole(): Command {
   const form = {
     name: "revoke-role",
-    description: "Takes a role away from a user",
+    description: "Revokes a role from a user",
     usage: "<user> <role>",
     otherwise: "user revoke-role requires user name and role name as its argument",
   };

@@ -51,7 +51,7 @@ function watchCommand(): Command {
     .option("--progress-notify", "print the current revision from time to time when nothing changes")
     .option(
       "--rev <revision>",
-      "the first revision to print; past ones are repeated",
+      "the first revision to print; past revisions are replayed",
       integerFlag("--rev"),
       0,
     )

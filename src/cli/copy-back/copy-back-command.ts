@@ -5,28 +5,28 @@ import { UsageError } from "../failures.js";
 import { identityOption, SOURCE_HELP } from "../snapshot/backup-source.js";
 
 const HELP = `
-It prints a plan, and changes something only with --apply. Unless --triggers lets a trigger do so, it never deletes,
-and a second run changes nothing.
+Prints a plan, and makes changes only with --apply. It never deletes data, and a second run changes nothing, except
+through triggers that --triggers allows to fire.
 
 A row or key that differs from the backup is a conflict, since its id may have been reused: it is listed and left alone,
-and the rest is copied. Conflicts do not change the exit status. The mistake cannot be told from later deletes and
-updates that were meant, so read the plan.
+and the rest is copied. Conflicts do not change the exit status. The command cannot distinguish accidental deletes
+and updates from intentional ones, so review the plan.
 
 For a database, give --to and --table, and the token in SYNOD_TOKEN or --token-file. The backup can also be an SQLite
-file. A dropped table is created again. Rows of other tables that ON DELETE CASCADE took along come back too, but
+file. A dropped table is recreated. Rows that ON DELETE CASCADE removed from other tables are restored too, but
 --overwrite replaces only rows that --table and --where select. A row is withheld if its parent differs or stays
-missing. If no id of a table was reused, name it in --trust-ids: a row that differs then counts as a parent, and its
-deleted children come back only if you select them.
+missing. If a table's ids were never reused, list it in --trust-ids: a row that differs then counts as a parent, and its
+deleted children are restored only if you select them.
 
 Rows are matched by their primary key, or else by unique columns that are NOT NULL, or else by all their values.
 Columns are matched by name. The rows are compared in temporary tables on the database's disk, without the write lock.
-One transaction then checks them again and writes them, while other writers wait; it reads all of a table that has no
-key. Those writers fail after 15 seconds by default, so split hundreds of thousands of rows with --where.
+One transaction then checks them again and writes them, while other writers wait; a table without a key is scanned
+in full. Those writers fail after 15 seconds by default, so split hundreds of thousands of rows with --where.
 
-If a constraint that is newer than the backup refuses a row, nothing is written. Of virtual tables, only those of
-FTS5 that store their text can be copied. A row must fit in half of the port's largest request.
+If a constraint added since the backup rejects a row, nothing is written. The only virtual tables that can be
+copied are FTS5 tables that store their text. A row must fit in half of the port's maximum request size.
 
-For the etcd server, give --prefix and the usual flags of a client. The backup can also be a snapshot of etcd. Keys
+For the etcd server, give --prefix and the usual client flags. The backup can also be an etcd snapshot. Keys
 get new revisions, in several transactions, and only if nobody has written them since the comparison. A key with a
 lease, in the backup or in the cluster, is never written.
 ${SOURCE_HELP}`;
@@ -35,15 +35,15 @@ export function copyBackCommand(): Command {
   const forRows = (flags: string, text: string): Option =>
     new Option(flags, text).conflicts(["prefix", "allKeys"]);
   const command = new Command("copy-back")
-    .description("Copies the rows or keys that a running cluster lacks from a backup")
+    .description("Copies missing rows or keys from a backup into a running cluster")
     .usage("<backup> (--to <url> --table <name> | --prefix <prefix>) [options]")
     .argument("[backup]")
     .allowExcessArguments()
-    .option("--apply", "carry the plan out")
+    .option("--apply", "apply the plan")
     .option("--overwrite", "also replace rows or keys that differ")
     .option("--list <count>", "how many rows or keys of each kind to list", countFlag("--list", 0), 5)
     .addOption(forRows("--to <url>", "URL of the database").argParser(once("--to")))
-    .addOption(forRows("--table <name>", "table to copy; repeat it for several").argParser(repeated))
+    .addOption(forRows("--table <name>", "table to copy; can be repeated").argParser(repeated))
     .addOption(
       forRows(
         "--where <condition>",
@@ -51,15 +51,20 @@ export function copyBackCommand(): Command {
       ).argParser(once("--where")),
     )
     .addOption(
-      forRows("--trust-ids <table>", "table in which no id was reused; repeat it for several").argParser(
+      forRows("--trust-ids <table>", "table whose ids were never reused; can be repeated").argParser(
         repeated,
       ),
     )
     .addOption(forRows("--triggers", "let triggers fire, whatever they change or delete"))
     .addOption(forRows("--token-file <file>", "file with the database's token"))
-    .option("--prefix <prefix>", "copy the keys that begin with this", once("--prefix"))
+    .option("--prefix <prefix>", "copy the keys with this prefix", once("--prefix"))
     .addOption(new Option("--all-keys", "copy keys with any prefix").conflicts("prefix"))
-    .option("--max-txn-ops <count>", "most keys in one transaction", countFlag("--max-txn-ops", 1), 128)
+    .option(
+      "--max-txn-ops <count>",
+      "maximum number of keys per transaction",
+      countFlag("--max-txn-ops", 1),
+      128,
+    )
     .addOption(identityOption())
     .addHelpText("after", HELP);
   return command.action(async () => {

@@ -19,14 +19,14 @@ const SIGNALS = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 const HELP = `
 The new cluster, at --endpoints, must be running and empty. It gets etcd's keys with their revisions and history, and
-follows etcd's writes until the cutover. Meanwhile it refuses writes and ends no leases. If this command is
+follows etcd's writes until the cutover. Meanwhile it refuses writes and expires no leases. If this command is
 interrupted, run it again.
 
-For the cutover, stop etcd's writers and run the command with --cutover. That raises the alarm CORRUPT in etcd, so that
-it refuses writes, copies the leases and users, compares both clusters, and opens the new one. To make etcd take writes
+For the cutover, stop etcd's writers and run the command with --cutover. That raises etcd's CORRUPT alarm to block its
+writes, then copies the leases and users, compares both clusters, and opens the new one. To make etcd accept writes
 again: etcdctl alarm disarm
 
-Here --command-timeout applies to each call, and defaults to 30s. A step of the copy gets at least 60s.`;
+Here --command-timeout applies to each request, and defaults to 30s. A step of the copy gets at least 60s.`;
 
 interface MigrateFlags extends ClientFlags {
   readonly from?: readonly string[];
@@ -49,8 +49,8 @@ export function migrate(): Command {
     .option("--from-cacert <file>", "trusted CAs for etcd's certificates")
     .option("--from-cert <file>", "client certificate to present to etcd")
     .option("--from-key <file>", "private key of --from-cert")
-    .option("--from-insecure-skip-tls-verify", "accept any certificate of etcd")
-    .option("--from-user <name[:password]>", "user of etcd with the role root; asks for a missing password")
+    .option("--from-insecure-skip-tls-verify", "accept any certificate from etcd")
+    .option("--from-user <name[:password]>", "etcd user with the root role; prompts for a missing password")
     .addOption(
       new Option("--from-password <password>", "password of --from-user, which is then only a name").env(
         "SYNOD_FROM_PASSWORD",

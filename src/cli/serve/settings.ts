@@ -93,7 +93,8 @@ export const SETTINGS = [
   {
     name: "replace-after",
     placeholder: "duration",
-    description: "with --discover: remove a member that stays away this long, once a new one has joined",
+    description:
+      "with --discover: remove a member that has been unreachable this long, once a new one has joined",
     standard: "",
   },
   {
@@ -147,7 +148,7 @@ export const SETTINGS = [
   {
     name: "leader-lease-drift",
     placeholder: "share",
-    description: "by how much a member's clock may run too fast or too slowly (default: 10%)",
+    description: "maximum drift of a member's clock to tolerate, in either direction (default: 10%)",
     standard: "",
   },
   {
@@ -194,14 +195,13 @@ export const SETTINGS = [
     name: "backup-log-interval",
     placeholder: "duration",
     description:
-      "also archive the log this often, such as every 10s, for synod snapshot rewind (default: no archive)",
+      "also archive the log this often, such as every 10s, for point-in-time recovery with synod snapshot rewind (default: no archive)",
     standard: "",
   },
   {
     name: "backup-recipient",
     placeholder: "keys",
-    description:
-      "public keys of age, separated by commas, for which scheduled backups are encrypted (default: none)",
+    description: "age public keys to encrypt scheduled backups for, separated by commas (default: none)",
     standard: "",
   },
   {
@@ -220,7 +220,7 @@ export const SETTINGS = [
   {
     name: "enable-lease-checkpoint",
     placeholder: "value",
-    description: "keep the remaining time of leases across changes of the leader and restarts",
+    description: "keep the remaining time of leases across leader changes and restarts",
     standard: "false",
     isSwitch: true,
   },
@@ -234,36 +234,36 @@ export const SETTINGS = [
   {
     name: "quota-backend-bytes",
     placeholder: "bytes",
-    description: "for the whole cluster: most bytes of keys, values and their history; 0 sets no quota",
+    description: "for the whole cluster: maximum size of keys, values and their history; 0 sets no quota",
     standard: "0",
     isNumber: true,
   },
   {
     name: "max-txn-ops",
     placeholder: "number",
-    description:
-      "for the whole cluster: most comparisons, and most operations in each branch, of a transaction",
+    description: "for the whole cluster: maximum comparisons per transaction, and operations per branch",
     standard: "128",
     isNumber: true,
   },
   {
     name: "max-watches-per-user",
     placeholder: "number",
-    description: "for the whole cluster: most watches of a user on each member; 0 sets no limit",
+    description: "for the whole cluster: maximum watches per user on each member; 0 sets no limit",
     standard: "0",
     isNumber: true,
   },
   {
     name: "max-leases-per-user",
     placeholder: "number",
-    description: "for the whole cluster: most leases of a user; 0 sets no limit",
+    description: "for the whole cluster: maximum leases per user; 0 sets no limit",
     standard: "0",
     isNumber: true,
   },
   {
     name: "max-requests-per-user",
     placeholder: "number",
-    description: "for the whole cluster: most calls in progress of a user on each member; 0 sets no limit",
+    description:
+      "for the whole cluster: maximum concurrent requests per user on each member; 0 sets no limit",
     standard: "0",
     isNumber: true,
   },
@@ -314,7 +314,7 @@ export const SETTINGS = [
   {
     name: "audit-log",
     placeholder: "file",
-    description: "file that gets a line for every denial, and every change of users, roles and members",
+    description: "file that records every denied request, and every change to users, roles and members",
     standard: "",
   },
   {

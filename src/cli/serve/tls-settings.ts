@@ -117,7 +117,8 @@ export const TLS_SETTINGS = [
   {
     name: "peer-secret",
     placeholder: "secret",
-    description: "the same without a file; prefer the variable, because others can see command lines",
+    description:
+      "the shared secret itself; prefer the environment variable, because other users can see command lines",
     standard: "",
   },
   {

@@ -18,8 +18,8 @@ import { messageForOperator } from "../../server/wording.js";
 import { CommandFailed, UsageError } from "../failures.js";
 
 export const SOURCE_HELP = `
-The backup can also be s3://bucket/key, or a folder or s3://bucket/prefix/ for the newest one there. The endpoint and
-the credentials come from the usual AWS_* variables and files.`;
+The backup can also be s3://bucket/key. Given a folder or s3://bucket/prefix/, the newest backup there is used. The S3
+endpoint and credentials come from the usual AWS_* variables and files.`;
 
 export function identityOption(): Option {
   return new Option("--identity <file>", "file from age-keygen with the secret key of an encrypted backup");

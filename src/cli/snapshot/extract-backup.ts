@@ -58,7 +58,7 @@ async function kindOf(source: string): Promise<"member" | "store" | "embedded"> 
   if (!stats.isFile()) throw new CommandFailed(`${source} is not a file: save the backup to one first`);
   const head = await buffer(createReadStream(source, { end: SECTOR - 1 }));
   if (isBolt(head))
-    throw new CommandFailed(`${source} is in etcd's format already: give it to etcdutl snapshot restore`);
+    throw new CommandFailed(`${source} is already in etcd's format: pass it to etcdutl snapshot restore`);
   const first = decodeFirstSector(head);
   if (first === null) {
     throw new CommandFailed(

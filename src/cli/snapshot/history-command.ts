@@ -31,11 +31,12 @@ import { productOfBackup, productOfDirectory } from "./products.js";
 import { MOMENT_HELP, momentFlag } from "./rewind-command.js";
 
 const HELP = `
-The source is as for snapshot rewind. Without --since and --until, this shows what the archive covers, and its gaps.
-That needs no key, and does not verify the pieces. In a long archive, it checks only the newest part, or the period.
+The source is the same as for snapshot rewind. Without --since and --until, this shows the periods that the log archive
+covers, and any gaps. That needs no decryption key, and does not verify the archive segments. In a long archive, only
+the newest part or the requested period is checked.
 
-To undo a commit in the list, rewind to the slot before it. The list has all that is in the log, including requests
-that were refused or repeated, and commits whose time is unknown.
+To undo a listed commit, rewind to the slot before it. The list shows everything in the log, including requests that
+were rejected or retried, and commits whose time is unknown.
 ${MOMENT_HELP}`;
 
 const HEADING = rowOf("TIME", "SLOT", "BYTES", "CHANGES");
@@ -48,15 +49,15 @@ interface HistoryFlags {
 
 export function historyCommand(): Command {
   const command = new Command("history")
-    .description("Shows the moments to which you can rewind, or lists the commits of a period")
+    .description("Shows the points in time that you can recover to, or lists the commits in a period")
     .usage("<source> [--since <time>] [--until <time>]")
     .argument("[places...]")
     .option(
       "--since <time>",
-      "list the commits from this time with its zone, or of a span before now such as 10m",
+      "list the commits since this time: a timestamp with a time zone, or a duration such as 10m",
     )
     .option("--until <time>", "list the commits up to this time")
-    .option("--data-dir <dir>", "data directory of a member, whose log is read in place of an archive")
+    .option("--data-dir <dir>", "read the log from this member's data directory instead of a log archive")
     .addOption(identityOption())
     .addHelpText("after", HELP);
   return command.action(async () => {
@@ -64,7 +65,7 @@ export function historyCommand(): Command {
     const [from = flags.dataDir, ...more] = command.args;
     if (!from || more.length > 0)
       throw new UsageError(
-        "snapshot history requires one argument, the place of the backups. Put quotes around a time with a space",
+        "snapshot history requires one argument, the backup location. Put quotes around a time with a space",
       );
     const period = periodOf(flags);
     await mended(from, async () => {
@@ -127,7 +128,7 @@ async function showArchive(from: string, reading: Reading, period: Period | null
     }
     const last = pieces.at(-1)!;
     if (last.slot > (end?.slot ?? 0))
-      console.log(`  GAP  up to ${pointText(last)}: a piece or a backup is missing`);
+      console.log(`  GAP  up to ${pointText(last)}: an archive segment or a backup is missing`);
     showUnlisted(unlisted.filter((head) => !isEarlier(head)));
   }
 }

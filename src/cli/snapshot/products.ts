@@ -61,8 +61,9 @@ const PROGRAM: Product = {
   open: () =>
     Promise.reject(
       new CommandFailed(
-        'only its own program can execute the log of this state machine: call rewind of "synod" with your machine, as docs/undo.md shows. ' +
-          "To save its last state, start the program, and save the pieces of snapshot(), which needs no majority",
+        'only its own program can replay this state machine\'s log: call rewind from "synod" with your ' +
+          "machine, as docs/undo.md shows. To save its last state, start the program, and save the " +
+          "pieces of snapshot(), which needs no majority",
       ),
     ),
   timeOf: timeOfStamped,
@@ -119,7 +120,7 @@ export async function productOfDirectory(dataDir: string): Promise<Product> {
   const ofObjects = await formOf(dataDir);
   if (ofObjects === "shards")
     throw new CommandFailed(
-      `${dataDir} has several shards, whose logs cannot be rewound to one moment: restore a backup instead`,
+      `${dataDir} has several shards, whose logs cannot be rewound to a single point in time: restore a backup instead`,
     );
   if (ofObjects !== null) return OBJECTS;
   return (await sqlProductOf(dataDir)) ?? (existsSync(join(dataDir, STORE_NAME)) ? SERVER : PROGRAM);

@@ -17,19 +17,20 @@ import { checkedPlace, identityOption, mended, readingOf } from "./backup-source
 import { productOfBackup, productOfDirectory } from "./products.js";
 
 export const MOMENT_HELP = `
-A time is "2027-01-05 14:02:59Z" or the same with an offset, 10m or "10 minutes ago", seconds since 1970 as from
-date +%s, or 20270105T140259Z as in the name of a backup.`;
+A time can be a timestamp ("2027-01-05 14:02:59Z", or with a UTC offset), a duration before now (10m or
+"10 minutes ago"), Unix seconds (as from date +%s), or the form used in backup names (20270105T140259Z).`;
 
 const HELP = `
-The source is the directory or s3://bucket/prefix/ of scheduled backups with an archived log. If several
+The source is the directory or s3://bucket/prefix/ that holds the scheduled backups and the log archive. If several
 clusters share it, give the path of any backup of your cluster instead.
-The result is an ordinary backup, which is not encrypted. It has exactly the state after one slot, and nothing that
-was committed after the time. No cluster is changed.
+The result is an ordinary, unencrypted backup. It contains exactly the state after one slot, and nothing that was
+committed after the target time. No cluster is changed.
 
-Without an archive, add --data-dir: its log is executed on the newest backup that fits. While that log is complete,
-the data directory can also be the source. The server's log has no times, so it needs --until-slot.
+Without a log archive, add --data-dir: that directory's log is replayed on the newest suitable backup. As long as the
+log is complete, the data directory can also be the source. The etcd server's log has no timestamps, so it needs
+--until-slot.
 
-To find the moment, use snapshot history.
+To find the target time or slot, use snapshot history.
 ${MOMENT_HELP}`;
 
 const STAGES = {
@@ -46,26 +47,26 @@ interface RewindFlags {
 
 export function rewindCommand(): Command {
   const command = new Command("rewind")
-    .description("Writes a backup of the state at an earlier moment")
+    .description("Writes a backup of the state at an earlier time (point-in-time recovery)")
     .usage("<source> --until <time> <file>")
     .argument("[places...]")
     .option(
       "--until <time>",
-      'a time with its zone such as "2027-01-05 14:02:59Z", a span before now such as 10m, or latest',
+      'a timestamp with a time zone such as "2027-01-05 14:02:59Z", a duration before now such as 10m, or latest',
     )
     .option(
       "--until-slot <slot>",
-      "the last slot to include, in place of --until",
+      "the last slot to include, instead of --until",
       integerFlag("--until-slot"),
     )
-    .option("--data-dir <dir>", "data directory of a member, whose log is read in place of an archive")
+    .option("--data-dir <dir>", "read the log from this member's data directory instead of a log archive")
     .addOption(identityOption())
     .addHelpText("after", HELP);
   return command.action(async () => {
     const [from, to, ...more] = command.args;
     if (!from || !to || more.length > 0)
       throw new UsageError(
-        "snapshot rewind requires two arguments: the place of the backups, and a name for the new file. Put quotes around a time with a space",
+        "snapshot rewind requires two arguments: the backup location, and a name for the new file. Put quotes around a time with a space",
       );
     const flags = command.opts<RewindFlags>();
     const moment = momentOf(flags);
@@ -115,7 +116,7 @@ async function rewind(source: Source, moment: Moment, to: string): Promise<void>
 async function serverAdvice(source: Source, rewound: Rewound, revision: number, to: string): Promise<string> {
   const bump = await safeBump(source, rewound, revision);
   return (
-    `It is at revision ${revision}. Leases, users and roles go back too: revoked ones return, and later ones are gone.\n` +
+    `It is at revision ${revision}. Leases, users and roles are rewound too: revoked ones return, and later ones are gone.\n` +
     "To start a new cluster above every revision that clients have seen, run this for each member, with its name and peers:\n" +
     `  synod snapshot restore ${shellWord(to)} --bump-revision ${bump} --mark-compacted`
   );

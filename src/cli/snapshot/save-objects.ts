@@ -87,8 +87,7 @@ function programAt(path: string): ObjectOptions<ObjectTypes> {
 
 function wayOutOf(error: unknown): string | null {
   if (error instanceof ProgramNeeded) return GIVE_PROGRAM;
-  if (error instanceof ShardCountUnknown)
-    return "give --shards the number that the program has in its option shards";
+  if (error instanceof ShardCountUnknown) return "set --shards to the value of the program's shards option";
   if (error instanceof ReplayDiffers || error instanceof MachineMismatch)
     return "give --objects the module of the release that the nodes ran last";
   if (!(error instanceof ShardsMissing)) return null;

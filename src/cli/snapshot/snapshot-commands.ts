@@ -70,18 +70,18 @@ function exitAtSignals(): void {
 }
 
 const SAVE_HELP = `
-The file can also be s3://bucket/key, or a folder or s3://bucket/prefix/ for a name with the time. The endpoint and
-the credentials come from the usual AWS_* variables and files.
+The file can also be s3://bucket/key, or a folder or s3://bucket/prefix/, where it gets a timestamped name. The S3
+endpoint and credentials come from the usual AWS_* variables and files.
 
 An existing backup is replaced only when the new one is verified. There is no time limit unless --command-timeout is
 given, which then limits the transfer from the member.
 
-With --data-dir, no member has to run. The backup then also has the writes that the member had accepted without
-knowing whether a majority had. Use this as a last resort, when a majority of the members is lost for good. It also
-saves the directory of openDatabase, synod sql serve or createDatabase, to a new local file.
+With --data-dir, no member has to be running. The backup then also includes writes that the member had accepted but
+did not know to be committed. Use this as a last resort, when a majority of the members is permanently lost. It also
+saves a data directory of openDatabase, synod sql serve or createDatabase, to a new local file.
 
-For synod/objects, repeat --data-dir for every node that is left, and name a new local file. Each shard is saved from
-its most advanced copy, and a line for each says whether it may lack its last commands. If nodes of Synod 0.4.0
+For synod/objects, repeat --data-dir for every surviving node, and name a new local file. Each shard is saved from
+its most up-to-date copy, and the output says whether it may lack its last commands. If nodes of Synod 0.4.0
 have crashed, their last commands are only in the logs: --objects executes them.`;
 
 function save(): Command {
@@ -102,12 +102,12 @@ function save(): Command {
     .option("--allow-missing-shards", "for synod/objects: save the other shards if one has no copy left")
     .option(
       "--shards <count>",
-      "for synod/objects: the number of shards, if no directory can tell",
+      "for synod/objects: the number of shards, if no data directory records it",
       integerFlag("--shards"),
     )
     .option(
       "--recipient <keys>",
-      "public keys of age, separated by commas, for which to encrypt the backup",
+      "age public keys to encrypt the backup for, separated by commas",
       joinRecipients,
     )
     .addHelpText("after", SAVE_HELP);
@@ -136,7 +136,7 @@ function save(): Command {
       );
     if (dataDir !== undefined) {
       if (dataDirs.length > 1)
-        console.error(`Warning: a backup is of one member, so only ${dataDir} is used`);
+        console.error(`Warning: a backup is taken from one member, so only ${dataDir} is used`);
       if (await mended(dataDir, () => isOfSql(dataDir))) refuseToDisplace(path);
       await protectNewest(path);
       const { place, made } = await saveWith((file) => saveFromDirectory(file, dataDir));
@@ -155,7 +155,7 @@ async function protectNewest(path: string): Promise<void> {
   const risk = "a backup from a data directory may be outdated";
   if (!isUrl(path))
     throw new CommandFailed(`${risk}, so it must not become the newest in ${path}: name a file`);
-  warnOnce(`${risk}, but it becomes the newest under ${path}, which a restore from there takes`);
+  warnOnce(`${risk}, but it becomes the newest under ${path}, so a restore from there will use it`);
 }
 
 /** What the backup of a stopped member has beyond its state. */
@@ -167,7 +167,7 @@ function acceptedText({ slot, chosenUpTo }: MemberBackup): string {
 
 function status(): Command {
   const command = new Command("status")
-    .description("Verifies a backup file, or a snapshot of etcd, and summarizes its contents")
+    .description("Verifies a backup file or an etcd snapshot, and summarizes its contents")
     .usage("<filename>")
     .argument("[filename]")
     .allowExcessArguments()
@@ -255,7 +255,7 @@ ${SOURCE_HELP}`;
 function restore(): Command {
   const command = new Command("restore")
     .description(
-      "Creates the data directory of a new cluster's member from a backup file, or a snapshot of etcd",
+      "Creates the data directory of a new cluster's member from a backup file or an etcd snapshot",
     )
     .usage("<filename> --data-dir <dir> [options]")
     .argument("[filename]")
@@ -318,7 +318,7 @@ function restore(): Command {
     const isDone = async () =>
       (await restoredSumOf(resolve(dataDir))) !== undefined && isPrefix(path, warnOnce);
     if (skipsIfRestored && (await mended(dataDir, isDone)))
-      return console.log(`${dataDir} was restored before, and stays as it is`);
+      return console.log(`${dataDir} was restored before, and is left unchanged`);
     if (!skipsIfRestored || (await mended(dataDir, () => restoredSumOf(resolve(dataDir)))) === undefined)
       await mended(path, () => refuseIfLogIsNewer(path, { warn: warnOnce }));
     const { backup, clusterId, isSkipped } = await mended(dataDir, () =>
@@ -326,7 +326,8 @@ function restore(): Command {
         ? withMemberBackup(path, (file) => restore(file, path))
         : withSource(command, path, restore),
     );
-    if (isSkipped) return console.log(`${dataDir} was restored from this backup before, and stays as it is`);
+    if (isSkipped)
+      return console.log(`${dataDir} was restored from this backup before, and is left unchanged`);
     warnOfFlaws({ ...backup, path });
     if (bumpRevision === 0) console.error(repeatWarning(backup));
     const who = `member ${name}`;
@@ -341,7 +342,7 @@ function restore(): Command {
 
 function extract(): Command {
   const command = new Command("extract")
-    .description("Turns a backup into a snapshot for etcd, or one of synod/sqlite into an SQLite file")
+    .description("Converts a backup into an etcd snapshot, or a database backup into an SQLite file")
     .usage("<backup> <file>")
     .argument("[files...]")
     .addOption(identityOption())
@@ -355,7 +356,7 @@ function extract(): Command {
     if (existsSync(path)) throw new CommandFailed(`${path} exists: remove it, or choose another name`);
     const source = orEtcdFile(backup);
     const refuse = (text: string): never => {
-      throw new CommandFailed(`${text}\nTo go without them, name that backup`);
+      throw new CommandFailed(`${text}\nTo continue without those writes, specify that backup file`);
     };
     await mended(path, () =>
       isDataDirectory(source)

@@ -21,7 +21,7 @@ import { printable } from "./printable.js";
 
 export async function restore(command: Command, backup: string, dataDir: string): Promise<void> {
   if (await hasData(dataDir))
-    throw new CommandFailed(`${dataDir} has data already: move it aside, or choose another --data-dir`);
+    throw new CommandFailed(`${dataDir} already contains data: move it aside, or choose another --data-dir`);
   if (existsSync(join(backup, IDENTITY_NAME)))
     throw new CommandFailed(
       `${backup} is a data directory: save it with synod snapshot save last.snap --data-dir ${shellWord(backup)}, and restore that file`,

@@ -15,6 +15,6 @@ export async function runSalvage(dataDir: string, path: string): Promise<void> {
   for (const loss of losses) console.error(`Warning: ${printable(loss)}`);
   console.log(`Saved ${losses.length === 0 ? "all rows" : "the readable rows"} of this replica at ${path}.`);
   console.log(
-    `Start from it in a new data directory, with the option restore or with: synod sql restore ${shellWord(path)}`,
+    `Start from it in a new data directory, with the restore option or with: synod sql restore ${shellWord(path)}`,
   );
 }

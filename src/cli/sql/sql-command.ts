@@ -7,8 +7,8 @@ import { givenSettings, SQL_SETTINGS, STANDARD_DATA_DIR } from "./server/setting
 import { DOT_COMMANDS_HELP } from "./shell/dot-commands.js";
 
 const SHELL_HELP = `
-Without SQL, it runs the script on its standard input, or shows a prompt. It stops at the first error, and rolls back
-an open transaction. A URL needs the token, in SYNOD_TOKEN or in --token-file. Besides SQL, it takes:
+Without an SQL argument, the shell runs the script on standard input, or shows a prompt. It stops at the first error,
+and rolls back any open transaction. A URL requires a token, in SYNOD_TOKEN or --token-file. Besides SQL, it accepts:
 
 ${DOT_COMMANDS_HELP}`;
 
@@ -22,7 +22,7 @@ export function sqlCommand(): Command {
     .usage("[options] <database> [sql]")
     .argument(
       "<database>",
-      "the URL of a replica; or a backup, a folder of backups or an SQLite file, which is only read",
+      "the URL of a replica; or a backup, a folder of backups or an SQLite file, opened read-only",
     )
     .argument("[sql]", "statements, or a command such as .tables")
     .addOption(new Option("--json", "print each result as an array of objects").conflicts(["csv", "insert"]))
@@ -46,7 +46,7 @@ export function sqlCommand(): Command {
 
 function serveCommand(): Command {
   const command = new Command("serve")
-    .description("Runs one replica of a database, and serves it to libSQL's clients")
+    .description("Runs one replica of a database, and serves it to libSQL clients")
     .addHelpText("after", SERVE_HELP);
   for (const { name, placeholder, description, standard } of SQL_SETTINGS) {
     const suffix = standard === "" ? "" : ` (default: ${standard})`;
@@ -74,8 +74,8 @@ function restoreCommand(): Command {
 
 function salvageCommand(): Command {
   return new Command("salvage")
-    .description("Saves what is readable of a damaged database that no replica can rebuild")
-    .argument("<data-dir>", "the data directory of a stopped replica, which is only read")
+    .description("Recovers the readable rows of a damaged database that no replica can rebuild")
+    .argument("<data-dir>", "the data directory of a stopped replica; it is not modified")
     .argument("<file>", "a name for the new SQLite file")
     .action(async (dataDir: string, file: string) => {
       const { runSalvage } = await import("./salvage.js");

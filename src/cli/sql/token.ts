@@ -40,7 +40,7 @@ export function parseTokens(text: string, source: string): PortToken[] {
         `${place} would give full access: write "TOKEN ${READ_ONLY}" to restrict it, or "TOKEN ${READ_WRITE}" if you mean it`,
       );
     if (tokens.get(token) === !isReadOnly)
-      throw new UsageError(`${place} repeats a token with other rights: remove one of the two`);
+      throw new UsageError(`${place} repeats a token with different permissions: remove one of the two`);
     tokens.set(token, isReadOnly);
   }
   if (tokens.size === 0) throw new UsageError(`${source} must have ${RULE}`);

@@ -11,7 +11,7 @@ export const IN_MEMORY = ":memory:";
 /** That of a replica which was opened without the options of a cluster. */
 export const NO_ADDRESS = "127.0.0.1:0";
 export const HOW_TO_GROW =
-  "open it with id: 1 and only its own address in members, call addMember({ address }) for each new replica, and start that with the options join and address";
+  "open it with id: 1 and only its own address in members, call addMember({ address }) for each new replica, and start the new replica with the join and address options";
 
 /** The options of the database that are not those of a replica, with their defaults filled in. */
 export interface SqlOptions extends Timeouts {

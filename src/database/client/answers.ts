@@ -50,7 +50,7 @@ export function readAnswer(url: string, status: number, body: string): Answer | 
   if (typeof code !== "string" || typeof message !== "string") {
     const error = new SqlError(
       "SQLITE_BUSY",
-      `${url} has answered with HTTP status ${status}, and not as a database does`,
+      `${url} returned HTTP status ${status} with a body that is not a database response`,
     );
     return { error, mayHaveRun: true, isOfReplica: true };
   }

@@ -68,7 +68,7 @@ export class ChangeFeed {
     const abort = (): void => controller.abort();
     this.#stopping.signal.addEventListener("abort", abort);
     let stopTimer = afterAwake(transport.clock, MAX_SILENCE_MS, abort);
-    let cause = "it has ended a watch";
+    let cause = "the replica closed the watch";
     try {
       const query = new URLSearchParams(this.#tables.map((table): [string, string] => ["table", table]));
       const reply = await transport.send({

@@ -65,7 +65,7 @@ export class Endpoints {
     if (this.#refusedRounds > refusedRounds) throw problem;
     const reasons = this.#listed.flatMap((endpoint) => endpoint.problem?.message ?? []);
     throw busy(
-      `no replica has worked within ${this.options.failoverTimeoutMs} ms, and nothing was written: ${reasons.join("; ")}`,
+      `no replica was available within ${this.options.failoverTimeoutMs} ms, and nothing was written: ${reasons.join("; ")}`,
     );
   }
 

@@ -46,7 +46,7 @@ interface KeptStream extends Route {
 
 export function streamLost(cause: string): SqlError {
   return busy(
-    `the transaction or the temporary tables were lost, and nothing of them was committed: run it again (${cause})`,
+    `the transaction or the temporary tables were lost, and their changes were not committed: run it again (${cause})`,
   );
 }
 

@@ -86,7 +86,7 @@ export class Facts {
         // This is how VACUUM gets its scratch file.
         if (first === "" && situation.isStepping) return ALLOW;
         return refused(
-          "ATTACH and VACUUM INTO cannot be used, because SQL reaches no other file: use temporary tables, or extractDatabase for a copy",
+          "ATTACH and VACUUM INTO cannot be used, because SQL cannot access other files: use temporary tables, or extractDatabase for a copy",
         );
       case Action.pragma:
         return this.#authorizePragma(first!.toLowerCase(), second);

@@ -428,7 +428,7 @@ export class Connection {
     )
       return this.values.counter(name);
     active.reason = refused(
-      `${name}() knows no write of an earlier call: use the ${name === "changes" ? "rowsAffected" : "lastInsertRowid"} of its result, or send both in one batch or transaction`,
+      `${name}() cannot see writes from earlier requests: use the ${name === "changes" ? "rowsAffected" : "lastInsertRowid"} of the write's result, or send both in one batch or transaction`,
     );
     return null;
   }
@@ -437,6 +437,6 @@ export class Connection {
 function namingOption({ message }: SqlError): SqlError {
   return sqliteError(
     Code.ERROR,
-    `${message} If you cannot change the SQL, set the option doubleQuotedText, or the server's --double-quoted-text`,
+    `${message} If you cannot change the SQL, set the doubleQuotedText option, or the server's --double-quoted-text`,
   );
 }

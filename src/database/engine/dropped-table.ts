@@ -9,7 +9,7 @@ const ACTING_KEYS = `SELECT t.name, k."from" FROM main.sqlite_schema AS t, pragm
   WHERE t.type = 'table' AND k."table" = ?1 COLLATE NOCASE AND t.name <> ?1 COLLATE NOCASE
   AND k.on_delete NOT IN ('NO ACTION', 'RESTRICT') ORDER BY 1`;
 const WAY_OUT =
-  "to rebuild a table, turn foreign keys off before its transaction begins (with libSQL, use client.migrate() or the fetch of exclusively()); otherwise remove those rows first";
+  "to rebuild a table, turn foreign keys off before its transaction begins (with libSQL, use client.migrate() or the fetch that exclusively() provides); otherwise remove those rows first";
 
 export function checkDrop(handle: Handle, table: string): void {
   for (const [child, column] of handle.rows(ACTING_KEYS, table) as [string, string][]) {

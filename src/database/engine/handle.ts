@@ -153,7 +153,7 @@ export function errorOfFile(thrown: unknown): SqlError {
   if (isNoSpace(thrown))
     return sqliteError(
       Code.FULL,
-      `the disk has no room for this transaction: free some space, or change less at a time (${message})`,
+      `the disk has no room for this transaction: free some space, or use smaller transactions (${message})`,
     );
   if (thrown instanceof Unreadable)
     return thrown.reason === "evicted" ? sqliteError(Code.FULL, message) : busy(message);

@@ -46,7 +46,7 @@ export function inspect(kind: Inspection, module: WasmModule, file: ByteFile, di
       error.message.startsWith("malformed database schema")
     )
       throw new Error(
-        `this SQLite cannot read its schema (${error.message}): change or drop that with the program that wrote it. If that cannot read it either, it is damaged`,
+        `this SQLite cannot read its schema (${error.message}): change or drop that object using the program that wrote the file. If that program cannot read the file either, it is damaged`,
       );
     const isDamage = error instanceof SqlError && ["SQLITE_CORRUPT", "SQLITE_NOTADB"].includes(error.code);
     throw isDamage ? damaged(error.message) : error;
@@ -81,7 +81,7 @@ function checkUsable(handle: Handle): void {
     if (lack === undefined) continue;
     const hint = /fts[34]/i.test(lack.message) ? "; fts5 replaces fts3 and fts4" : "";
     throw new Error(
-      `its ${type} ${name} needs what this SQLite lacks (${lack.message}): in the file, change or drop it, or its index or trigger${hint}`,
+      `its ${type} ${name} needs a feature that this SQLite lacks (${lack.message}): change or drop it, or its index or trigger, in the original file${hint}`,
     );
   }
 }
@@ -119,7 +119,7 @@ function checkIntegrity(handle: Handle): void {
   if (verdict === "ok") return;
   if (handle.rows("PRAGMA quick_check(1)")[0]![0] !== "ok") throw damaged(verdict);
   throw new Error(
-    `an index is damaged, or was computed differently by another version of SQLite (${verdict}): run REINDEX on the file with a recent one, or use another copy`,
+    `an index is damaged, or was computed differently by another version of SQLite (${verdict}): run REINDEX on the file with a recent version, or use another copy`,
   );
 }
 

@@ -15,7 +15,7 @@ const OVERDRAFT_BYTES = 8 << 20;
 export type Need = "growth" | "large" | "small" | "writer";
 
 export const MEMORY_IS_TAKEN =
-  "other answers have taken the memory that this one needs: try again, or ask for fewer rows at a time";
+  "other responses are using the memory that this one needs: try again, or ask for fewer rows at a time";
 
 function newCounter(): Int32Array {
   return new Int32Array(new SharedArrayBuffer(4));
@@ -142,7 +142,7 @@ export class MemoryAccount {
     const limit = limitFor(need, totalBytes);
     if (this.bytes + bytes + (need === "growth" ? this.asideBytes : 0) > limit)
       return tooBig(
-        `the answer would take more than the ${formatSize(limit)} of memory that this process has for all: ask for fewer rows or shorter values, or give it more memory`,
+        `the response would exceed the ${formatSize(limit)} of memory that this process allows for all responses: ask for fewer rows or shorter values, or give the process more memory`,
       );
     const units = unitsOf(bytes);
     Atomics.add(own, 0, units);

@@ -28,5 +28,5 @@ function translateCharacter(part: string): string {
   if (part === "]") return "\\]";
   if (part === "\\a") return "\\x07";
   if (SAME_ESCAPE.test(part)) return part;
-  throw new SyntaxError(`REGEXP does not know ${part} in this place`);
+  throw new SyntaxError(`REGEXP does not support ${part} at this position`);
 }

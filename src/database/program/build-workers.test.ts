@@ -23,7 +23,7 @@ for (const [name, value] of Object.entries({
       database.fetch("http://synod/v2"),
       name.includes("NEXT") ? /await connection\(\)/ : /prerender = false/,
     );
-    assert.throws(() => new database.sqlite3.Database("synod"), /no replica/);
+    assert.throws(() => new database.sqlite3.Database("synod"), /does not start a replica/);
     assert.deepEqual(readdirSync(dataDir), []);
   });
 }

@@ -14,7 +14,7 @@ export function isBuildWorker(): boolean {
 
 function refuse(): never {
   throw new Error(
-    `Synod starts no replica in ${process.env.SVELTEKIT_FORK ? IN_SVELTEKIT : IN_NEXT}. ` +
+    `Synod does not start a replica in ${process.env.SVELTEKIT_FORK ? IN_SVELTEKIT : IN_NEXT}. ` +
       "Run migrations in database.exclusively(), which is skipped here. For data in static pages, use a client of synod sql serve",
   );
 }

@@ -29,7 +29,7 @@ export class Listeners {
       if (isDeepStrictEqual(earlier, options)) return listener;
       if (options.port !== 0 && hostPortText(earlier) === address)
         throw new TypeError(
-          `the database listens on ${address} already, with other options: close that listener first`,
+          `the database is already listening on ${address} with different options: close that listener first`,
         );
     }
     const listener = this.#start(options);

@@ -29,7 +29,7 @@ export function openOnce<Database>(options: Options, open: () => Opened<Database
   const differing = IDENTITY.find((name) => entry.identity[name] !== identity[name]);
   if (differing === undefined) return entry.database;
   throw new TypeError(
-    `this process has opened ${options.dataDir} with another value of the option ${differing}: give each replica its own dataDir, or close the first`,
+    `this process has already opened ${options.dataDir} with a different ${differing} option: give each replica its own dataDir, or close the first database`,
   );
 }
 

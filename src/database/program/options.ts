@@ -71,7 +71,7 @@ export function checkReplicaOptions(options: OptionsOfReplica): Pick<Setup, "rep
   const needsDisk = [...OF_CLUSTERS, "backups" as const].find((name) => options[name] !== undefined);
   if (options.dataDir === IN_MEMORY && needsDisk !== undefined)
     throw new TypeError(
-      `a database in ${IN_MEMORY} has one replica, and ends with its process: remove the option ${needsDisk}, or name a directory in dataDir`,
+      `a database in ${IN_MEMORY} has one replica, and is lost when its process exits: remove the ${needsDisk} option, or set dataDir to a directory`,
     );
   const isLone = OF_CLUSTERS.every((name) => options[name] === undefined);
   const {

@@ -18,7 +18,5 @@ export function checkWatch(query: unknown, options: DatabaseWatchOptions): void 
   checkSignal(signal);
   if (tables === undefined) return;
   if (!Array.isArray(tables) || tables.length === 0 || tables.some((name) => typeof name !== "string"))
-    throw new TypeError(
-      'tables must list names as SQL has them, such as ["orders"]; leave it out to watch all',
-    );
+    throw new TypeError('tables must list SQL table names, such as ["orders"]; omit it to watch all tables');
 }

@@ -39,6 +39,6 @@ function checkMembers({ replica: options, isLone }: Setup, { identity, genesis }
   const namesOthers = options.join !== null || options.members.length > 1;
   if (wasLone && namesOthers)
     throw new DataDirectoryError(
-      `${options.dataDir} has a database with one replica, and the options members and join cannot add others: ${HOW_TO_GROW}. Or give every replica a new dataDir, and a backup in the option restore`,
+      `${options.dataDir} has a database with one replica, and the members and join options cannot add others: ${HOW_TO_GROW}. Or give every replica a new dataDir, and a backup in the restore option`,
     );
 }

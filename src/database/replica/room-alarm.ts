@@ -32,7 +32,7 @@ export async function watchRoom(
     const isShort = missing > 0 && replica.members().length > 1 && missing > (await passingBytes(dataDir));
     context.alarms.delete(alarm);
     if (!isShort) continue;
-    alarm = `the disk has no room for another copy of the database, which this replica needs to catch up after a long absence, or to help another: keep ${formatSize(enough)} free in ${dataDir}`;
+    alarm = `the disk has no room for another copy of the database, which this replica needs to catch up after a long absence, or to help a peer do so: keep ${formatSize(enough)} free in ${dataDir}`;
     if (isRaised) context.alarms.add(alarm);
     else context.raiseAlarm(alarm);
   }

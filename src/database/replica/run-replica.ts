@@ -75,7 +75,7 @@ export function runReplica(
     );
   if (!isLone)
     watchRoom(replica, sessions.context, checked.dataDir).catch((error: unknown) =>
-      replica.report("the free space of the disk is no longer watched", error),
+      replica.report("free disk space is no longer being monitored", error),
     );
   const onClosing = (): void =>
     closing.abort(new Error("the database was closed before the file had been checked"));

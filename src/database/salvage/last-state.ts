@@ -41,7 +41,7 @@ export async function copyLastState(dataDir: string, copy: MendedFile): Promise<
     const save = await lastSave(names, open);
     const summary = save?.head.summary;
     copy.copy(pages, save?.open("sums") ?? null, summary?.size ?? (await pages.size()), summary?.total);
-    if (save === null) return `nothing says when ${pages.path} was saved`;
+    if (save === null) return `there is no record of when ${pages.path} was saved`;
     const entries: Entry[] = [];
     const gap = await readLog(dataDir, save.head, entries).catch(reasonOf);
     try {

@@ -75,7 +75,7 @@ function* copyObjects(
   }
   if (target.rows("SELECT 1 FROM sqlite_schema WHERE name = ?", SEQUENCES).length > 0) {
     target.rows(`DELETE FROM ${SEQUENCES}`);
-    if (!copyRows(SEQUENCES)) yield "AUTOINCREMENT may give the ids of deleted rows again";
+    if (!copyRows(SEQUENCES)) yield "AUTOINCREMENT may reuse the ids of deleted rows";
   }
   // Creating a virtual table would create its own tables, which have been copied.
   target.rows("PRAGMA writable_schema = ON");

@@ -33,7 +33,7 @@ export async function salvage(dataDir: string, path: string): Promise<string[]> 
   } catch (cause) {
     if (!(cause instanceof SqlError) || ["SQLITE_FULL", "SQLITE_IOERR"].includes(cause.code)) throw cause;
     throw new DataDirectoryError(
-      `the schema in ${damaged} cannot be read (${cause.message}): use the directory of another replica or a backup, or try .recover of the sqlite3 shell on a copy of that file`,
+      `the schema in ${damaged} cannot be read (${cause.message}): use the directory of another replica or a backup, or try the sqlite3 shell's .recover command on a copy of that file`,
     );
   } finally {
     await lock.release();

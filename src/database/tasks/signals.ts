@@ -74,13 +74,16 @@ export function timedOut(timeoutMs: number): SqlError {
 }
 
 export function abandoned(): SqlError {
-  return sqliteError(Code.INTERRUPT, "the statement was interrupted, because its client has gone");
+  return sqliteError(
+    Code.INTERRUPT,
+    "the statement was interrupted, because its client cancelled it or disconnected",
+  );
 }
 
 /** It is not `SQLITE_BUSY`, after which the client would start the same work again. */
 export function killedByOperator(): SqlError {
   return sqliteError(
     Code.INTERRUPT,
-    "an operator has killed this statement or its transaction, and what was not yet committed is rolled back",
+    "an operator has killed this statement or its transaction, and uncommitted changes were rolled back",
   );
 }

@@ -55,5 +55,5 @@ export function counterMetric(counter: string): { readonly name: string; readonl
 /** Only a replica that archives its log has it. */
 export const ARCHIVE_AGE = {
   name: "synod_archive_age_seconds",
-  help: "Time since the archive of the log last had every write, whichever process has saved it.",
+  help: "Time since the log archive last contained every write, whichever process saved it.",
 } as const;

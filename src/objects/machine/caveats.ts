@@ -16,7 +16,7 @@ export function describeCaveats({ stale, missing }: BackupCaveats): string {
     clauses.push(`lacks all objects of ${shardsIn(missing)}, of which no copy was found`);
   if (stale.length > 0) clauses.push(`may lack the last commands of ${shardsIn(stale)}`);
   clauses.push(
-    "is not of one instant, so what objects of different shards did to each other may be lost or repeated",
+    "is not consistent across shards, so interactions between objects in different shards may be lost or repeated",
   );
   return clauses.join("; it ");
 }

@@ -67,9 +67,9 @@ export function checkListenOptions(options: ListenOptions): CheckedListenOptions
   ]);
   const { address, tls, maxRequestBytes = 32 << 20, maxAnswerBytes = 32 << 20, maxStreams = 1000 } = options;
   const tokens = tokensOf(options);
-  if (tls !== undefined) checkKnown("the option tls of listen", tls, ["cert", "key"]);
+  if (tls !== undefined) checkKnown("the tls option of listen", tls, ["cert", "key"]);
   if (tls !== undefined && (!tls.cert || !tls.key))
-    throw new TypeError("the option tls of listen needs both cert and key");
+    throw new TypeError("the tls option of listen needs both cert and key");
   return {
     // With the symbol by which the program `synod` brings its own server.
     ...options,
@@ -94,7 +94,9 @@ function tokensOf({ authToken, readOnlyToken = [] }: ListenOptions): PortToken[]
   if (full.length + readOnly.length === 0)
     throw new TypeError("listen needs at least one token in authToken");
   if (readOnly.some((token) => full.includes(token)))
-    throw new TypeError("readOnlyToken must differ from authToken, or its clients could change everything");
+    throw new TypeError(
+      "readOnlyToken must differ from authToken, or read-only clients would have write access",
+    );
   return [...full, ...readOnly].map((token) => ({ token, isReadOnly: readOnly.includes(token) }));
 }
 
@@ -105,7 +107,7 @@ function originOf(text: string, hasTls: boolean): string {
   const isOrigin = url !== null && schemes.includes(url.protocol) && url.href === `${url.origin}/`;
   if (isOrigin && !["0.0.0.0", "[::]"].includes(url.hostname)) return url.origin;
   throw new TypeError(
-    `the option url of listen must say where clients reach this replica, as ${schemes[0]}//host:port, not ${shown(text)}`,
+    `the url option of listen must be the URL at which clients reach this replica, as ${schemes[0]}//host:port, not ${shown(text)}`,
   );
 }
 

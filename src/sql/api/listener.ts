@@ -58,17 +58,16 @@ export async function listenFor(
         sendPieces(large.pieces, response, backend)
           .catch((error: unknown) => {
             request.socket.destroy();
-            replica.report(`an answer of the database has failed: ${messageOf(error)}`, error);
+            replica.report(`sending a database response failed: ${messageOf(error)}`, error);
           })
           .finally(() => large.rows.free());
     };
     answerTo(request, response, port, options).then(
       (answer) => answer && send(answer),
       (error: unknown) => {
-        if (request.complete)
-          replica.report(`a request to the database has failed: ${messageOf(error)}`, error);
+        if (request.complete) replica.report(`a request to the database failed: ${messageOf(error)}`, error);
         if (response.headersSent) response.destroy();
-        else send(refusal(500, "INTERNAL_ERROR", "the request has failed: see the log of the replica"));
+        else send(refusal(500, "INTERNAL_ERROR", "the request failed: see the replica's log"));
       },
     );
   };
@@ -108,7 +107,7 @@ async function answerTo(
     return refusal(
       400,
       "PROTO_ERROR",
-      "this database has no WebSocket: give its client a URL with http: or https:",
+      "this database does not support WebSocket: give the client a URL with http: or https:",
     );
   const access = port.accessOf(request);
   if (access === undefined) return unauthorized();
@@ -134,7 +133,7 @@ async function answerTo(
       return refusal(
         400,
         "PROTO_ERROR",
-        "a watch takes only the parameter table, once for each: ?table=a&table=b",
+        "a watch accepts only the table parameter, once per table: ?table=a&table=b",
       );
     return sendEvents(
       service.events(query.size === 0 ? null : query.getAll("table"), gone.signal),
@@ -153,7 +152,7 @@ async function answerTo(
     return refusal(
       413,
       "SQLITE_TOOBIG",
-      `a request may have ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
+      `a request is limited to ${maxRequestBytes} bytes: send less at a time, or raise maxRequestBytes`,
     );
   return service.answer(method, path, Buffer.concat(chunks).toString(), gone.signal, true);
 }

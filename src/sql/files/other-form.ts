@@ -13,9 +13,9 @@ function hasState(folder: string): boolean {
 export function refuseLoggedSql(dataDir: string): void {
   if (!hasState(join(dataDir, "sqlite"))) return;
   throw new DataDirectoryError(
-    `${dataDir} has data of createDatabase or sqliteMachine, which openDatabase cannot use in place. To move it: ` +
+    `${dataDir} contains data from createDatabase or sqliteMachine, which openDatabase cannot use in place. To move it: ` +
       "start the earlier program, stop its writes, and save the pieces of snapshot() to a file; " +
-      "then give every replica of openDatabase a new dataDir, and that file in the option restore",
+      "then give every replica of openDatabase a new dataDir, and that file in the restore option",
   );
 }
 
@@ -23,8 +23,8 @@ export function refuseLoggedSql(dataDir: string): void {
 export function refuseLoggedPages(dataDir: string, machine: string): void {
   if (!hasState(join(dataDir, "database"))) return;
   throw new DataDirectoryError(
-    `${dataDir} has data of openDatabase, which ${machine} cannot use in place: open it with synod/database. ` +
+    `${dataDir} contains data from openDatabase, which ${machine} cannot use in place: open it with synod/database. ` +
       "To move it, turn a backup into a file with synod snapshot extract; " +
-      "then give every replica a new dataDir, and that file in the option restore",
+      "then give every replica a new dataDir, and that file in the restore option",
   );
 }

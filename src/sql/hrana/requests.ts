@@ -115,7 +115,7 @@ function readStep(given: unknown): BatchStep {
 }
 
 function readCondition(given: unknown, depth: number): Condition {
-  if (depth > MOST_NESTING) throw new BadRequest(`conditions may be nested ${MOST_NESTING} deep`);
+  if (depth > MOST_NESTING) throw new BadRequest(`conditions may be nested at most ${MOST_NESTING} deep`);
   const { type, step, cond, conds } = objectIn(given, "a condition");
   switch (type) {
     case "ok":

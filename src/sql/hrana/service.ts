@@ -47,7 +47,7 @@ export function workHasEnded(): HttpAnswer {
   return refusal(
     400,
     "STREAM_EXPIRED",
-    "the fetch that exclusively() gives works only until its work has ended: use database.fetch",
+    "the fetch that exclusively() provides cannot be used after the callback returns: use database.fetch",
   );
 }
 
@@ -173,7 +173,7 @@ export class HranaService {
       return refusal(
         400,
         "STREAM_EXPIRED",
-        "the stream has expired, or is one of another replica: its transaction was not committed. Behind a load balancer, each replica must advertise its own URL",
+        "the stream has expired, or belongs to another replica: its transaction was not committed. Behind a load balancer, each replica must advertise its own URL",
       );
     stream.onBegin = () => this.#spend(baton);
     const rows = new AnswerRows(this.#backend.memory);

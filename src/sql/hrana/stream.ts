@@ -128,7 +128,7 @@ export class Stream {
 
   #store(id: number, sql: string): void {
     if (this.#stored.has(id))
-      throw new SqlError("SQL_ID_IN_USE", `the stream has an SQL text with the id ${id} already`);
+      throw new SqlError("SQL_ID_IN_USE", `the stream already has an SQL text with the id ${id}`);
     const bytes = this.#storedBytes + ENTRY_BYTES + sql.length;
     if (bytes > MOST_STORED_BYTES)
       throw tooBig("the stream has stored too much SQL: close some of the texts");

@@ -3,12 +3,12 @@ import { refused, type SqlError } from "../queries/sql-error.js";
 
 export function transactionWouldEnd(): SqlError {
   return refused(
-    "a transaction that is left open would end with this call, so it is rolled back: use client.transaction() or client.batch()",
+    "a transaction cannot be left open after this request, so it was rolled back: use client.transaction() or client.batch()",
   );
 }
 
 export function pragmaWouldEnd(): SqlError {
   return refused(
-    "PRAGMA foreign_keys = OFF would end with this call: pass the statements that need it to client.migrate(), or send them with it to executeMultiple()",
+    "PRAGMA foreign_keys = OFF would last only for this request: pass the statements that need it to client.migrate(), or send them with it to executeMultiple()",
   );
 }

@@ -92,7 +92,7 @@ function filesOfSubfolders(path: string): MigrationFile[] {
   // Prisma ignores such a file. In Drizzle's folder, it may be a migration from before 1.0.
   if (loose !== undefined && tool !== TOOLS.prisma)
     throw new TypeError(
-      `${join(path, loose)} is in no folder of its own, so it would never run: remove it, or add it with "drizzle-kit generate --custom"`,
+      `${join(path, loose)} is not in its own folder, so it would never run: remove it, or add it with "drizzle-kit generate --custom"`,
     );
   return names.map((name) => ({ path: fileOf(name), tool, name, writtenAt: timeIn(name) }));
 }

@@ -39,7 +39,7 @@ export async function applyPrismaMigrations(
         applied.push(name);
       } else if (![migration.fileHash, ...hashesOf(migration)].includes(String(checksums.get(name))))
         migrator.report(
-          `the migration ${name} was edited after it had run, which has no effect: undo that, and add a new one`,
+          `the migration ${name} was edited after it had run, which has no effect: revert the edit, and add a new migration`,
         );
     }
     if (applied.length > 0) await migrator.afterChanges?.();
@@ -58,7 +58,7 @@ function pathOf(folder: unknown): string {
 function prismaMigrationsIn(folder: string): WrittenMigration[] {
   const written = migrationsIn(folder);
   if (written[0]!.label!.tool !== TOOLS.prisma)
-    throw new TypeError(`${folder} has the migrations of Drizzle: run its own migrator, in exclusively()`);
+    throw new TypeError(`${folder} contains Drizzle migrations: run Drizzle's migrator inside exclusively()`);
   return inPrismaOrder(written);
 }
 

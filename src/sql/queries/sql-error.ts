@@ -70,18 +70,18 @@ export function busy(reason: string): SqlError {
 }
 
 export function clientHasGone(): SqlError {
-  return busy("the client has given up this request");
+  return busy("the client cancelled this request");
 }
 
 export function idleForTooLong(ms: number): SqlError {
   return busy(
-    `the transaction was rolled back after ${ms} ms without a statement: let it wait for no write outside it, and for no slow work; or raise idleTransactionMs`,
+    `the transaction was rolled back after ${ms} ms without a statement: avoid slow work or other writes while a transaction is open, or raise idleTransactionMs`,
   );
 }
 
 export function lostCommit(): SqlError {
   return busy(
-    "the transaction has lost the write lock, or has seen a commit that got lost: nothing was written, so run the transaction again",
+    "the transaction has lost the write lock, or read from a commit that was later lost: nothing was written, so run the transaction again",
   );
 }
 

@@ -4,7 +4,7 @@ import { AsyncLocalStorage } from "node:async_hooks";
 export function checkExclusiveWork(work: unknown): void {
   if (typeof work === "function") return;
   throw new TypeError(
-    "exclusively needs a function that starts the work: exclusively(() => migrate(db, options))",
+    "exclusively needs a function as its callback: exclusively(() => migrate(db, options))",
   );
 }
 

@@ -6,7 +6,7 @@ import type { SomeReplica } from "./some-replica.js";
 import { type HandedOver, type OwnReservation, WriteLock } from "./write-lock.js";
 
 export const NO_MAJORITY =
-  "no majority agrees with the rows of this replica: start those that are down, or call keepState " +
+  "no majority agrees with the rows of this replica: start the replicas that are down, or call keepState " +
   "after comparing the files, since this one may be the healthy one";
 
 /** A writer has waited in vain, although the cluster works. */
@@ -99,7 +99,7 @@ export class WriteGate {
     const text = `the database is locked, and nothing was written within ${this.#timeoutMs} ms`;
     const reason = this.#access.replica.explain();
     return reason === ""
-      ? new LockTimeout("SQLITE_BUSY", `${text}: other transactions have kept the write lock`)
+      ? new LockTimeout("SQLITE_BUSY", `${text}: other transactions held the write lock`)
       : busy(text + reason);
   }
 

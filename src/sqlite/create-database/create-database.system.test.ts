@@ -90,7 +90,10 @@ test("the port needs the token, has limits, and rolls back its transactions when
   });
   const remote = clientOf(fetch, listener.url);
   await assert.rejects(clientOf(fetch, listener.url, `${TOKEN}0`).execute(ITEMS), { code: "UNAUTHORIZED" });
-  await assert.rejects(remote.execute(`SELECT '${"x".repeat(100_000)}'`), /a request may have 1000 bytes/);
+  await assert.rejects(
+    remote.execute(`SELECT '${"x".repeat(100_000)}'`),
+    /a request is limited to 1000 bytes/,
+  );
   await assert.rejects(remote.execute("SELECT zeroblob(2000)"), /the answer would be too large/);
   await assert.rejects(clientOf(fetch, `${listener.url}/db`).execute(ITEMS), /a URL without a path/);
   await (await remote.begin()).execute("INSERT INTO orders (item) VALUES ('tea')");

@@ -65,13 +65,13 @@ onCluster("no statement reaches a file, an extension, the connection or Synod's 
     "CREATE VIEW tidy AS SELECT optimize(words) FROM words": /optimize\(\) cannot be a part/,
     "CREATE TABLE Pragma_Table_Info (a)": /would hide one of SQLite's functions/,
     "SELECT last_insert_rowid()": /no insert of an earlier call/,
-    BEGIN: /would end with this call/,
+    BEGIN: /cannot be left open after this request/,
     "CREATE TABLE visits (at DEFAULT (datetime('now', 'localtime')))": /table visits would make writes fail/,
     "CREATE TRIGGER counting AFTER INSERT ON users BEGIN SELECT total_changes(); END":
       /trigger counting would/,
     "SELECT changes()": /only in a transaction/,
     "PRAGMA legacy_alter_table = ON": /only in a transaction/,
-    "PRAGMA foreign_keys = OFF": /would end with this call/,
+    "PRAGMA foreign_keys = OFF": /would last only for this request/,
     "SELECT 1; DELETE FROM users": /several statements/,
     "-- nothing": /no statement/,
     "SELECT ?, :name": /parameter 1 has no argument/,
@@ -297,7 +297,7 @@ onCluster(
 onCluster("a writer gives up behind a transaction that keeps going", async (one, two, world) => {
   const stream = await one.begin();
   const waiting = [one, two].map((client) =>
-    assert.rejects(client.execute(adding("bob")), { code: "SQLITE_BUSY", message: /kept the write lock/ }),
+    assert.rejects(client.execute(adding("bob")), { code: "SQLITE_BUSY", message: /held the write lock/ }),
   );
   for (let waited = 0; waited <= TIMEOUTS.busyTimeoutMs; waited += 1000) {
     await world.sleep(1000);

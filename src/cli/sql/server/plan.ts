@@ -46,7 +46,9 @@ export function planServer(
   const warnings = strayWarnings(environment);
   const clientUrl = urlIn(get("listen-client-urls"));
   if (!clientUrl.isSecure && !isLoopback(clientUrl))
-    warnings.push(`${clientUrl.text} has no TLS: whoever can read the network gets the token and the data`);
+    warnings.push(
+      `${clientUrl.text} has no TLS: anyone who can read the network traffic can see the token and the data`,
+    );
   const metricsUrl = optionalUrl(settings, "listen-metrics-urls");
   const dataDir = (settings.get("stand-in") ?? get("data-dir")).text;
   if (dataDir === "" || dataDir === ":memory:")

@@ -59,7 +59,7 @@ function readTokens(settings: AllSettings): GivenTokens {
   const clientFile = settings.get("token-file")?.text;
   const given = tokensIn(settings.get("admin-token-file")?.text, "SYNOD_ADMIN_TOKEN");
   if (given.some(({ isReadOnly }) => isReadOnly))
-    throw new UsageError("an admin token cannot be read-only: list it among those of clients");
+    throw new UsageError("an admin token cannot be read-only: list read-only tokens with the client tokens");
   const admins = given.map(({ token }) => token);
   return { clientFile, admins, clients: apartFrom(admins, clientTokens(clientFile)) };
 }
@@ -67,7 +67,7 @@ function readTokens(settings: AllSettings): GivenTokens {
 function apartFrom(admins: readonly string[], clients: PortToken[]): PortToken[] {
   if (!clients.some(({ token }) => admins.includes(token))) return clients;
   throw new UsageError(
-    'the admin token must differ from those of clients, or they could remove replicas: make another with "openssl rand -hex 16"',
+    'the admin token must differ from the client tokens, or clients could remove replicas: generate another with "openssl rand -hex 16"',
   );
 }
 

@@ -43,7 +43,7 @@ export function standInOptions(settings: AllSettings, stored: StoredReplica): Pa
   refuse("data-dir", "it names the directory itself");
   refuse(
     "backup-dir",
-    "other settings than the application's could delete its backups. Save one from /backup",
+    "settings that differ from the application's could delete its backups. Download a backup from /backup instead",
   );
   const { id, token } = stored;
   const own = stored.members.find((member) => member.id === id)!;

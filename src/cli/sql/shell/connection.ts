@@ -140,7 +140,7 @@ export class Connection {
     const parts = [message];
     if (this.transaction === "readOnly") parts.push("the read-only transaction has ended");
     if (this.#hasTemporaryObjects)
-      parts.push("the temporary tables are gone, and so are the pragmas set since");
+      parts.push("the temporary tables are gone, along with any pragmas set after they were created");
     await this.close();
     return new ShellError(parts.join("; "), code);
   }

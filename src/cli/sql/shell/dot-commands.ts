@@ -64,7 +64,7 @@ const COMMANDS: readonly DotCommand[] = [
   {
     name: ".import",
     usage: "FILE TABLE",
-    description: "adds the rows of a CSV file, all or none; by itself, it lists its options",
+    description: "imports a CSV file in one transaction; without arguments, lists its options",
     writes: true,
     run: async (host, args) => (await import("./csv/import.js")).importCsv(host, args),
   },
@@ -89,7 +89,7 @@ const COMMANDS: readonly DotCommand[] = [
   {
     name: ".quit",
     usage: "",
-    description: "ends the shell, as .exit and Ctrl-D do",
+    description: "exits the shell, as do .exit and Ctrl-D",
     run: ({ quit }) => quit(),
   },
 ];

@@ -32,7 +32,7 @@ export class History {
     } catch (error) {
       this.#isBroken = true;
       console.error(
-        `Warning: the history is not saved (${messageOf(error)}); SYNOD_HISTORY_FILE names another file`,
+        `Warning: the history is not saved (${messageOf(error)}); set SYNOD_HISTORY_FILE to use another file`,
       );
       return null;
     }

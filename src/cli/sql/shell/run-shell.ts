@@ -121,6 +121,6 @@ function checkFile(path: string): void {
     );
   if (isDataDirectory(path))
     throw new UsageError(
-      `${path} is a directory without backups: name a backup, or the URL of a replica. A program gets a URL with database.listen(), and a directory with synod sql serve`,
+      `${path} is a directory without backups: name a backup, or the URL of a replica. To get a URL, call database.listen() in your application, or run synod sql serve on a data directory`,
     );
 }

@@ -30,7 +30,7 @@ test("semicolons and dots in quotes, comments and triggers end no statement", as
 
 test("a script in another encoding, or without line feeds, is refused", async () => {
   for (const bytes of [Buffer.from(SCRIPT, "latin1"), Buffer.from("SELECT 1;", "utf16le")])
-    await assert.rejects(readBytewise(bytes), /not text in UTF-8/);
+    await assert.rejects(readBytewise(bytes), /not valid UTF-8 text/);
   await assert.rejects(readBytewise(Buffer.from("-- seed\rSELECT 1;\r")), /carriage returns/);
 });
 

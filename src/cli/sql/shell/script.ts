@@ -108,7 +108,7 @@ async function* decoded(input: AsyncIterable<Uint8Array>): AsyncIterable<string>
     } catch (error) {
       if (!(error instanceof TypeError)) throw error;
     }
-    throw new ShellError("the script is not text in UTF-8: convert it, for example with iconv");
+    throw new ShellError("the script is not valid UTF-8 text: convert it, for example with iconv");
   };
   for await (const chunk of input) yield decode(chunk);
   yield decode();

@@ -77,7 +77,8 @@ export class Shell {
     if (error === null) this.#isWriting = this.connection.transaction === "writing";
     for (const [i, result] of results.entries()) await this.#show(batch[i]!.text, result, signal);
     if (error?.code === "SQLITE_TOOBIG" && isQuery(first.text))
-      error.message += "; outside a transaction, the formats csv, json and insert take any number of rows";
+      error.message +=
+        "; outside a transaction, the csv, json and insert formats can print any number of rows";
     if (error !== null) throw this.#located(error, batch[results.length]!);
     return batch.length;
   }

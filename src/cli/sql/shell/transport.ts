@@ -39,7 +39,7 @@ export function httpTransport(given: URL, token: string, ca: Buffer | undefined)
     } catch (error) {
       if (!(error instanceof NotSent)) throw error;
       throw new NotSent(
-        `${error.message}: check the URL${isSecure ? " and --cacert" : ""}, and that the replica runs`,
+        `${error.message}: check the URL${isSecure ? " and --cacert" : ""}, and that the replica is running`,
       );
     }
   };

@@ -76,7 +76,7 @@ function decodeFields(reader: ByteReader): Entry {
   if (tag === TAGS.piece) return { kind: "piece", id, base, number, patches: reader.bytes() };
   if (tag !== TAGS.commit) {
     throw new MachineMismatch(
-      "the log has a command that is not of openDatabase: all replicas of a cluster must use the same function. To change it, restore a backup into a new cluster",
+      "the log contains an entry that openDatabase did not write: all replicas of a cluster must be opened with the same function. To switch functions, restore a backup into a new cluster",
     );
   }
   const time = reader.varint();

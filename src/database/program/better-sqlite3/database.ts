@@ -20,7 +20,7 @@ export function betterSqlite3Of(access: () => SyncAccess): BetterSqlite3Module {
     const opened = access();
     if (ArrayBuffer.isView(filename))
       throw new TypeError(
-        "a replicated database cannot be opened from a buffer: write it to a file, and name that in the option restore",
+        "a replicated database cannot be opened from a buffer: write it to a file, and pass the path in the restore option",
       );
     // A test would take the real data for its own.
     if ((filename === IN_MEMORY || filename === "") && opened.dataDir !== IN_MEMORY)
@@ -123,24 +123,24 @@ export class Database implements SyncDatabase {
 
   loadExtension(): never {
     throw new TypeError(
-      "this SQLite loads no extensions: FTS5, R-trees, JSON and vectors are built in, and function() adds your own functions",
+      "this SQLite cannot load extensions: FTS5, R-trees, JSON and vectors are built in, and function() adds your own functions",
     );
   }
 
   table(): never {
     throw new TypeError(
-      "this SQLite has no virtual tables of yours: pass the rows to json_each(?), or put them into a temporary table",
+      "user-defined virtual tables are not supported: pass the rows to json_each(?), or put them into a temporary table",
     );
   }
 
   serialize(): never {
     throw new TypeError(
-      "a replicated database is not serialized: save database.snapshot(), and turn that into a file with extractDatabase",
+      "a replicated database cannot be serialized: save database.snapshot(), and convert it to an SQLite file with extractDatabase",
     );
   }
 
   backup(): never {
-    throw new TypeError("a connection makes no backups: use database.snapshot() or the option backups");
+    throw new TypeError("a connection cannot make backups: use database.snapshot() or the backups option");
   }
 
   #rowsOf(sql: string, shape: RowForm["shape"]): unknown[] {

@@ -54,7 +54,7 @@ export function aggregateOf(name: unknown, given: unknown, hasSafeIntegers: bool
 function signatureOf(name: string, options: Options, declared: number): Omit<Scalar, "call"> {
   if (name === "") throw new TypeError("User-defined function name cannot be an empty string");
   if (Buffer.byteLength(name) > MAX_NAME_BYTES || name.includes("\0"))
-    throw new RangeError(`the name of a function can have up to ${MAX_NAME_BYTES} bytes, and no NUL`);
+    throw new RangeError(`a function name can have up to ${MAX_NAME_BYTES} bytes, and must not contain NUL`);
   booleanOption(options, "directOnly");
   const parameters = booleanOption(options, "varargs") ? -1 : declared;
   if (!Number.isInteger(parameters) || parameters < -1 || parameters > MAX_PARAMETERS)

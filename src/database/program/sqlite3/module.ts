@@ -135,12 +135,14 @@ class Database extends EventEmitter implements Sqlite3Database {
   }
 
   loadExtension(_path: string, callback?: Callback): this {
-    this.#calls.add(this, callback, () => Promise.reject(refused("this SQLite loads no extensions")));
+    this.#calls.add(this, callback, () => Promise.reject(refused("this SQLite cannot load extensions")));
     return this;
   }
 
   backup(): never {
-    throw new TypeError("database.sqlite3 makes no backups: use database.snapshot() or the option backups");
+    throw new TypeError(
+      "database.sqlite3 cannot make backups: use database.snapshot() or the backups option",
+    );
   }
 
   close(callback?: Callback): this {

@@ -43,10 +43,11 @@ export function query(
 ): Promise<QueryResult> {
   return new Promise((resolve, reject) => {
     const [, second] = statementsOf(sql);
-    if (second !== undefined) throw new RangeError("the SQL has several statements: send each by itself");
+    if (second !== undefined)
+      throw new RangeError("the SQL has several statements: send each one separately");
     if (values.some((value) => Object(value) === value && !ArrayBuffer.isView(value)))
       throw new TypeError(
-        "an object cannot be stored: await it, or convert it to a text, a number or a buffer",
+        "an object cannot be stored: await it, or convert it to a string, a number or a buffer",
       );
     connection.all(sql, values, function (error, rows) {
       if (error === null) resolve({ rows, changes: this.changes, lastID: this.lastID });

@@ -95,7 +95,7 @@ function withOwnConnection(runner: QueryRunner, pool: Pool): QueryRunner {
     // A migration that fails leaves foreign keys off, and has an error of its own.
     if (hasMigrated) return;
     throw new Error(
-      "a transaction or PRAGMA foreign_keys = OFF would reach other callers, and is undone: use transaction(), or begin and end it on one query runner",
+      "an open transaction or PRAGMA foreign_keys = OFF would affect other callers, so it was undone: use transaction(), or begin and end it on one query runner",
     );
   };
   return runner;

@@ -63,7 +63,7 @@ export class Cursor {
     try {
       if (!replica.takesCalls) throw sqlErrorOf(replica.closedError());
       if (this.#query !== null && runner.local.connection === null)
-        throw busy("SQLite has failed in another statement: run the query again");
+        throw busy("SQLite failed in another statement: run the query again");
       const result = runner.use(this.#pin.view, work);
       this.#ms += host.now() - startedAt;
       return result;

@@ -61,7 +61,7 @@ export class LocalConnection {
     else if (this.connection === null && !(outcome instanceof SqlError))
       return sqliteError(
         Code.INTERNAL,
-        "SQLite has failed in another statement, which a function of this one has run",
+        "SQLite failed in a nested statement, run by a function that this statement called",
       );
     return outcome instanceof SqlError ? withoutFalseAlarm(outcome) : outcome;
   }
@@ -153,7 +153,7 @@ export class LocalConnection {
 
 function usedBySchema(name: string): SqlError {
   return refused(
-    `the schema uses ${name}(), which must be the same on all connections and replicas: give your function another name, or drop what uses it on a connection without the function`,
+    `the schema uses ${name}(), which must be the same on all connections and replicas: give your function another name, or drop the objects that use it from a connection without the function`,
   );
 }
 

@@ -38,11 +38,11 @@ export function syncAccessOf(
   return () => {
     if (takeDelivery === undefined)
       throw new TypeError(
-        "connectSync cannot be used with the option network, whose methods need the thread that it would block: use database.fetch or database.sqlite3",
+        "connectSync cannot be used with the network option, because it would block the thread that the network runs on: use database.fetch or database.sqlite3",
       );
     if (startNeedsProgram)
       throw new TypeError(
-        "the start needs restore.credentials, which cannot run while a synchronous call waits: await database.ready() before connectSync",
+        "startup needs the restore.credentials callback, which cannot run during a synchronous call: await database.ready() before connectSync",
       );
     access ??= open(program, setup, takeDelivery);
     return access;

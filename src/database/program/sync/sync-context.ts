@@ -79,7 +79,7 @@ export class SyncContext {
     if (thrown instanceof SqlError) return thrown;
     this.#discardEngine();
     return Object.assign(
-      sqliteError(Code.INTERNAL, `the statement has made SQLite fail (${messageOf(thrown)}): simplify it`),
+      sqliteError(Code.INTERNAL, `the statement caused SQLite to fail (${messageOf(thrown)}): simplify it`),
       { cause: thrown },
     );
   }

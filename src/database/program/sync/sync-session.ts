@@ -209,7 +209,7 @@ export class SyncSession {
     else if (transaction.kind === "writing" && transaction.turn.revocation !== null)
       this.#abort(transaction.turn.revocation);
     else if (!this.#local.isInTransaction)
-      this.#abort(busy("SQLite has failed, and the transaction was rolled back: run it again"));
+      this.#abort(busy("SQLite failed, and the transaction was rolled back: run it again"));
   }
 
   /** The loss of temporary tables is reported once, and then the connection goes on without them. */
@@ -221,7 +221,7 @@ export class SyncSession {
     local.hasTemporaryObjects = false;
     throw sqliteError(
       Code.ABORT,
-      "this connection has lost its temporary tables with a failed transaction: create them again",
+      "this connection has lost its temporary tables because a transaction failed: create them again",
     );
   }
 

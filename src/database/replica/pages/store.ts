@@ -199,7 +199,7 @@ export class PageStore implements DurableState {
 
   async importDatabase(chunks: AsyncIterable<Uint8Array>, migrations: number | undefined): Promise<void> {
     if (migrations !== undefined)
-      throw new Error("openDatabase does not count migrations: remove migrations from the option restore");
+      throw new Error("openDatabase does not count migrations: remove migrations from the restore option");
     await this.#replace(async (saved) => {
       await importFile(chunks, saved, this.sizes, this.#options.inspector);
       return null;
@@ -227,7 +227,7 @@ export class PageStore implements DurableState {
     const missing = this.state.current.size + this.sizes.spareBytes - this.room();
     if (missing > 0)
       throw new Error(
-        `checking it takes a copy of the database in the data directory: free ${formatSize(missing)} on that disk`,
+        `checking it requires a copy of the database in the data directory: free ${formatSize(missing)} on that disk`,
       );
     return checkContent(chunks, this.disk, this.sizes, this.#options.inspector, signal);
   }

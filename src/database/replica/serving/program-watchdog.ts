@@ -77,7 +77,7 @@ export class ProgramWatchdog {
         if (this.#mustHandOver && replica.leadingBallot !== 0 && replica.voters.includes(id))
           await replica.handOverTo(id).catch(nullIfBusy);
     } catch (error) {
-      replica.report("this replica could not hand over the leadership of its blocked program", error);
+      replica.report("this replica could not hand over leadership while its application is blocked", error);
     } finally {
       this.#isHandingOver = false;
     }

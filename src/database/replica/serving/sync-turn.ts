@@ -21,7 +21,7 @@ const HOLDER_CHECK_MS = 5;
 /** A transaction is idle if it has run no SQL in so many checks, which together take `idleTransactionMs`. */
 const IDLE_CHECKS = 5;
 const OWN_THREAD =
-  "database is locked by another transaction of this process, which cannot go on while a synchronous write waits for it: write within that transaction, or after it has ended";
+  "database is locked by another transaction of this process, which cannot continue while a synchronous write waits for it: write within that transaction, or after it has ended";
 
 export interface TurnParts {
   readonly sessions: Sessions;

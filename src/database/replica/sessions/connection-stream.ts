@@ -126,8 +126,8 @@ export class ConnectionStream implements StreamSession {
     const { session } = this.#connection;
     const { values, rebuild, levels, expectsRollback } = objectIn(state, "state");
     const decoded = decodeValues(textIn(values, "values"));
-    if (decoded === null) throw new BadRequest("values must be those of an earlier answer");
-    if (levels !== null) throw new BadRequest("a transaction can go on only with its baton");
+    if (decoded === null) throw new BadRequest("values must come from an earlier response");
+    if (levels !== null) throw new BadRequest("continuing a transaction requires its baton");
     session.values = decoded;
     this.#connection.expectsRollback = expectsRollback === true;
     if (rebuild !== null) session.rebuild!.restore(readRebuild(rebuild));

@@ -94,7 +94,7 @@ export class Context implements GateAccess {
     this.#freshness
       .keepUp(() => this.refusalOfWitness !== null)
       .catch((error: unknown) =>
-        replica.report("this replica no longer keeps itself fresh for maxAgeMs", error),
+        replica.report("this replica has stopped its background refresh for maxAgeMs", error),
       );
   }
 

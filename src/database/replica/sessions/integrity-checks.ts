@@ -18,7 +18,7 @@ export function startIntegrityChecks(context: Context, hourMs = HOUR_MS): () => 
   const onVerdict = (damage: string | null): void => {
     context.alarms.delete(alarm);
     if (damage === null) return;
-    alarm = `SQLite finds the database damaged on all replicas (${damage}): run REINDEX if that names an index, and otherwise restore a backup`;
+    alarm = `SQLite finds the database damaged on all replicas (${damage}): run REINDEX if the message names an index, and otherwise restore a backup`;
     context.raiseAlarm(alarm);
   };
   return repeat(replica.clock, hourMs, () => {
@@ -27,7 +27,7 @@ export function startIntegrityChecks(context: Context, hourMs = HOUR_MS): () => 
     findDamage(context).then(onVerdict, (error: unknown) => {
       if (replica.isOpen)
         replica.report(
-          `the daily check of the database has not finished: ${sqlErrorOf(error).message}`,
+          `the daily integrity check of the database did not finish: ${sqlErrorOf(error).message}`,
           error,
         );
     });

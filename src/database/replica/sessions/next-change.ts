@@ -40,7 +40,7 @@ async function followSchema(context: Context, interest: Interest): Promise<Inter
   const unknown = named.find((_, i) => types[i] === undefined);
   if (unknown !== undefined && schema === 0)
     throw new TypeError(
-      `the option tables has ${JSON.stringify(unknown)}, but there is no such table or view: use its name in SQL, and migrate before you watch`,
+      `the tables option lists ${JSON.stringify(unknown)}, but there is no such table or view: use its SQL name, and run migrations before you watch`,
     );
   const areOrdinary = named.every((name, i) => types[i] === "table" && !/^sqlite_/i.test(name));
   return { ...interest, tables: areOrdinary ? named : null, schema: ofSchema };

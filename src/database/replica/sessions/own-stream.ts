@@ -122,7 +122,7 @@ export class OwnStream implements StreamSession {
 function wouldEnd(pragma?: string): SqlError {
   const what = pragma === undefined ? "a temporary table, view or trigger" : `PRAGMA ${pragma}`;
   return refused(
-    `${what} would end with this call: send it with the statements that need it to executeMultiple(), or use the fetch that exclusively() gives, whose calls share a connection`,
+    `${what} would last only for this request: pass it to executeMultiple() together with the statements that need it, or use the fetch that exclusively() provides, whose requests share a connection`,
   );
 }
 

@@ -43,7 +43,7 @@ export class TemporaryObjectsLost extends SqlError {
   constructor(wayOut: string) {
     super(
       "SQLITE_ABORT",
-      `this connection has lost its temporary tables with a failed transaction or thread: ${wayOut}`,
+      `this connection has lost its temporary tables because a transaction or thread failed: ${wayOut}`,
     );
   }
 }
@@ -444,7 +444,7 @@ export class Session implements Killable {
     if (this.#home !== null || futureTenants.has(this.#stream)) return true;
     if (threads.tenants + futureTenants.size >= MOST_TEMPORARY_STREAMS)
       throw busy(
-        `${MOST_TEMPORARY_STREAMS} connections have temporary tables already: close some, or drop their tables`,
+        `${MOST_TEMPORARY_STREAMS} connections already have temporary tables: close some, or drop their tables`,
       );
     futureTenants.add(this.#stream);
     return true;

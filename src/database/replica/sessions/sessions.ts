@@ -86,7 +86,7 @@ export class Sessions {
     }
     if (wasOpen)
       throw refused(
-        "the work of exclusively() has left a transaction open, so that is rolled back: end it with COMMIT",
+        "the exclusively() callback left a transaction open, so it was rolled back: end it with COMMIT",
       );
     return result;
   }

@@ -44,7 +44,9 @@ class SharedStream extends OwnStream {
     this.#isGuest &&= !this.isAutocommit;
     if (this.kindOf(query.sql) === "begin") this.#hasFailedToBegin = this.#isGuest;
     else if (this.#isGuest && this.#hasFailedToBegin)
-      return refused("another call has begun the open transaction: in exclusively(), run one at a time");
+      return refused(
+        "the open transaction belongs to another request: in exclusively(), run one transaction at a time",
+      );
     return super.execute(query, mostBytes);
   }
 

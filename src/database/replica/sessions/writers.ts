@@ -39,7 +39,7 @@ export class Writers extends WriterQueue<Task, Done> {
   checkRoom(): void {
     if (this.queue.length >= MOST_WAITING_WRITERS)
       throw busy(
-        `${MOST_WAITING_WRITERS} writers are waiting already: start fewer at a time, or use batches`,
+        `${MOST_WAITING_WRITERS} writers are already waiting: start fewer at a time, or use batches`,
       );
   }
 

@@ -142,7 +142,7 @@ export class ThreadPool {
       else
         read.reject(
           busy(
-            `other reads have kept all threads busy for ${this.#busyTimeoutMs} ms: run fewer slow ones at a time`,
+            `other reads have kept all threads busy for ${this.#busyTimeoutMs} ms: run fewer slow queries at a time`,
           ),
         );
     }

@@ -113,7 +113,7 @@ export class Thread {
   }
 
   /** Its requests fail with `error`, and so do later ones. */
-  end(error = busy("the thread that had this connection has ended, and nothing was written")): Promise<void> {
+  end(error = busy("this connection's worker thread has exited, and nothing was written")): Promise<void> {
     const { memory } = this.#signals;
     this.#ended ??= {
       error,
@@ -169,10 +169,10 @@ export class Thread {
   #onDeath(cause: unknown): void {
     if (!this.isAlive) return;
     const reason = messageOf(cause);
-    this.#context.report(`a thread of the database has failed, and is replaced: ${reason}`, cause);
+    this.#context.report(`a database worker thread failed, and is being replaced: ${reason}`, cause);
     this.#endFor(
       this.#signals.task,
-      sqliteError(Code.INTERNAL, `the statement has made its thread fail (${reason}): simplify it`),
+      sqliteError(Code.INTERNAL, `the statement crashed its worker thread (${reason}): simplify it`),
     );
   }
 

@@ -176,7 +176,7 @@ function outOfReach(archive: Archive, moment: Moment): OutOfReach {
   const before = points.findLast((point) => point[key] < wanted);
   const after = points.find((point) => point[key] > wanted);
   const [unusable] = archive.unusable;
-  let cause = "the archive has a gap, or a piece of it is missing";
+  let cause = "the archive has a gap, or an archive segment is missing";
   if (unusable !== undefined) cause = `${archive.placeOfPiece(unusable)} is missing or damaged`;
   else if (archive.pieces.every((piece) => piece[key] > wanted)) cause = "the archive begins later";
   else if (moment.kind !== "latest" && archive.pieces.every((piece) => piece[key] < wanted))

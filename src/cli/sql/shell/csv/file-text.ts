@@ -33,9 +33,7 @@ function decoderFor(file: string, head: Uint8Array, given: string): TextDecoder 
     return new TextDecoder(marked?.[0] ?? given, { fatal: true });
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
-    throw new ShellError(
-      `there is no encoding ${given}: give one such as windows-1252, shift_jis or utf-16le`,
-    );
+    throw new ShellError(`unknown encoding ${given}: use a name such as windows-1252, shift_jis or utf-16le`);
   }
 }
 
@@ -47,6 +45,6 @@ function decode(file: string, decoder: TextDecoder, chunk?: Uint8Array): string 
     if (!(error instanceof TypeError)) throw error;
   }
   throw new ShellError(
-    `${file} is not text in ${decoder.encoding.toUpperCase()}: save it as "CSV UTF-8", or name its encoding, as in --encoding windows-1252 or --encoding utf-16le`,
+    `${file} is not valid ${decoder.encoding.toUpperCase()} text: save it as "CSV UTF-8", or name its encoding, as in --encoding windows-1252 or --encoding utf-16le`,
   );
 }

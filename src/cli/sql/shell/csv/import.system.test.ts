@@ -81,11 +81,11 @@ test("a mistake names its line and the way out, and leaves no row", async () => 
     ["day\n46389", /needs the form 2027-01-31/, "", "day DATE"],
     ["Prices\nname,price", /t has no column "Prices", only name, price.*--skip/],
     ["name,Name\na,b", /two columns have the name/],
-    [Buffer.from("name\nZoë\n", "latin1"), /not text in UTF-8.*--encoding windows-1252/],
+    [Buffer.from("name\nZoë\n", "latin1"), /not valid UTF-8 text.*--encoding windows-1252/],
     [Buffer.from("name\nZoe\n", "utf16le"), /--encoding utf-16le/],
     ["PK\x03\x04", /is a workbook/],
     ["", /has no rows/],
-    ["name", /there is no encoding ansi/, "--encoding ansi"],
+    ["name", /unknown encoding ansi/, "--encoding ansi"],
     ["name", /.import takes FILE TABLE/, "--header"],
   ] as const) {
     await assert.rejects(imported(content, flags, columns), error);

@@ -95,7 +95,7 @@ async function* recordsIn(
     const cause =
       error.code === "CSV_MAX_RECORD_SIZE"
         ? "the row has more than 16 MiB: look for a quote that is not closed"
-        : 'a quote is misplaced or not closed: a field with " must be in quotes, and have it twice. Or give another --separator';
+        : 'a quote is misplaced or not closed: enclose a field that contains " in quotes and write each " twice, or try another --separator';
     throw atLine(file, nextLine, cause);
   }
 }

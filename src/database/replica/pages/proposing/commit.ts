@@ -108,9 +108,7 @@ async function stage(
     return await propose(replica, entry, signal);
   } catch (error) {
     if (!(error instanceof OutcomeUnknown)) throw error;
-    throw new Unavailable(
-      `nothing was written, because a part of the transaction got lost: ${error.message}`,
-    );
+    throw new Unavailable(`nothing was written, because part of the transaction was lost: ${error.message}`);
   }
 }
 

@@ -56,7 +56,7 @@ export class UnknownCommits {
     } catch (error) {
       if (!(error instanceof OutcomeUnknown)) throw error;
       throw new Unavailable(
-        `this replica cannot tell yet how its earlier writes have ended: ${error.message}`,
+        `this replica does not yet know the outcome of its earlier writes: ${error.message}`,
       );
     } finally {
       if (this.#fence?.count === count) this.#fence = null;

@@ -73,7 +73,7 @@ export async function readHead(
 
 function decodeBody(reader: ByteReader, path: string): Head {
   if (reader.varint() !== FORMAT)
-    throw new MachineMismatch(`${path} is of a later version of Synod: use that version`);
+    throw new MachineMismatch(`${path} was written by a later version of Synod: use that version`);
   const fields = {
     sequence: reader.varint(),
     slot: reader.varint(),

@@ -44,7 +44,7 @@ export function* encodeSnapshot(
 
 /** The plain file follows, with `size` bytes. */
 async function readSummary(reader: ChunkReader): Promise<Summary> {
-  if (!(await reader.startsWith(SNAPSHOT_MARK))) throw new Error("it is not a database of openDatabase");
+  if (!(await reader.startsWith(SNAPSHOT_MARK))) throw new Error("it was not written by openDatabase");
   const head = await reader.take(SNAPSHOT_MARK.length + 1);
   const fields = new ByteReader(await reader.take(head[SNAPSHOT_MARK.length] ?? 0));
   const summary = decodeSummary(fields);

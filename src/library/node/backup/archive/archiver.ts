@@ -252,7 +252,7 @@ export class Archiver {
     if (hasGap)
       logger.warn(
         {},
-        `the archive goes on with ${name}, and may lack slots ${upTo + 1}-${slot} before it: see synod snapshot history`,
+        `the log archive continues with ${name}, and may lack slots ${upTo + 1}-${slot} before it: see synod snapshot history`,
       );
   }
 
@@ -328,6 +328,6 @@ export class Archiver {
     if (this.ageMs < this.#overdueMs) return undefined;
     if (this.#ports.log.end === undefined)
       return "the log is not archived until the whole cluster runs Synod 0.6.0 or later";
-    return "the archive of the log is behind, so the latest writes are in no backup; check that the cluster has a leader, and the other alarms in the whole cluster";
+    return "the log archive is behind, so the latest writes are not in any backup; check that the cluster has a leader, and the other alarms in the whole cluster";
   }
 }
