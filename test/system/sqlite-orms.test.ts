@@ -1,4 +1,4 @@
-// Both databases with the real ORMs and their tools: the guide as three processes, and the programs of test/orms/.
+// Both databases with the real ORMs and their tools: the tutorial as three processes, and the programs of test/orms/.
 import assert from "node:assert/strict";
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { Example, IDS } from "../support/example.js";
 import { start } from "../support/process.js";
 import { until } from "../support/until.js";
 
-const GUIDE = "docs/database/guide.md";
+const TUTORIAL = "docs/database/drizzle.md";
 /** Prisma's tool would report its use, and download an engine that `generate` does not need. */
 const OFFLINE = { CHECKPOINT_DISABLE: "1", PRISMA_SCHEMA_ENGINE_BINARY: process.execPath };
 
@@ -63,9 +63,9 @@ function withHunk(program: string, hunk: string): string {
   return program.replace(without("+"), () => without("-"));
 }
 
-test("docs/database/guide.md can be followed: from a file to three processes, through a kill of the leader, and back", async (t) => {
+test("docs/database/drizzle.md can be followed: from a file to three processes, through a kill of the leader, and back", async (t) => {
   const { project, run } = await projectOf(t);
-  const programs = programsOf(GUIDE);
+  const programs = programsOf(TUTORIAL);
   for (const [name, text] of programs) project.write(name, text);
   let env: NodeJS.ProcessEnv = {};
   const shell = (script: string) =>
@@ -80,7 +80,7 @@ test("docs/database/guide.md can be followed: from a file to three processes, th
     );
   const follow = (words: string) =>
     shell(
-      blocksOf(GUIDE, "sh")
+      blocksOf(TUTORIAL, "sh")
         .find((block) => block.includes(words))!
         .replace("curl ", "curl -sS --fail-with-body "),
     );
@@ -96,9 +96,9 @@ test("docs/database/guide.md can be followed: from a file to three processes, th
   await project.kill(1, "SIGINT");
 
   await follow("VACUUM INTO");
-  const [replicating, biography] = blocksOf(GUIDE, "diff");
+  const [replicating, biography] = blocksOf(TUTORIAL, "diff");
   project.write("db.ts", withHunk(programs.get("db.ts")!, replicating!));
-  const listening = blocksOf(GUIDE, "js", "## Tools, and other languages")[0]!;
+  const listening = blocksOf(TUTORIAL, "js", "## Using drizzle-kit and the shell")[0]!;
   project.write("replica.ts", programs.get("replica.ts")! + listening);
   await launch(IDS);
   assert.match(await follow("sign-in"), /"name":"Ada"/);
@@ -159,7 +159,7 @@ test("docs/database/guide.md can be followed: from a file to three processes, th
 
 test("the guide's single replica counts its visits", async (t) => {
   const { project, run } = await projectOf(t);
-  project.write("visits.mjs", blocksOf(GUIDE, "js", "## One replica")[0]!);
+  project.write("visits.mjs", blocksOf("docs/database/guide.md", "js", "## Running a single replica")[0]!);
   for (const visit of [1, 2]) assert.equal(await run({}, process.execPath, "visits.mjs"), `visit ${visit}`);
 });
 
