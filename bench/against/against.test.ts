@@ -87,11 +87,11 @@ test("random puts and transactions can be decoded like those of any client", () 
   assert.equal(new Set(success.map(({ requestPut }) => Buffer.from(requestPut!.key).toString())).size, 100);
 });
 
-test("a ratio is the median of the rounds' ratios, so that a slow minute does not change it", () => {
+test("a table shows the round with the median ratio, so that a slow minute does not change it", () => {
   // Both systems are slow in the second round.
   const rounds = [
     [figures(100), figures(10), figures(100)],
-    [figures(200), figures(20), figures(50)],
+    [figures(200), figures(25), figures(50)],
   ];
   const time = { name: "wait", title: "a wait", unit: null, shows: "seconds" } as const;
   const table: Table = {
@@ -102,8 +102,8 @@ test("a ratio is the median of the rounds' ratios, so that a slow minute does no
     ],
   };
   assert.deepEqual(tablesOf(systems, table).slice(-2), [
-    "| put <a> & b (`put`) | 50 puts/s | 100 puts/s | 2.00 | 3 µs | 3 µs | 0.5 µs | 2 ms | 2 ms |",
-    "| a wait (`wait`) | 2 s | 1 s | 0.50 |  |  |  |  |  |",
+    "| put <a> & b (`put`) | 200 puts/s | 100 puts/s | 2.00 | 3 µs | 3 µs | 0.5 µs | 2 ms | 2 ms |",
+    "| a wait (`wait`) | 500 ms | 1 s | 0.50 |  |  |  |  |  |",
   ]);
   const withoutCosts = tablesOf(systems, { ...table, rows: table.rows.slice(1) });
   assert.deepEqual(withoutCosts.slice(-3, -1), [
@@ -114,9 +114,9 @@ test("a ratio is the median of the rounds' ratios, so that a slow minute does no
   assert.deepEqual(json.rows[0].ratios, { etcd: 1, Synod: 2 });
   assert.equal(json.rows[0].rounds.Synod.length, 3);
   assert.deepEqual(resultsOf(table).slice(0, 3), [
-    { table: "Work", row: "put", unit: "/s", synod: 50, etcd: 100 },
+    { table: "Work", row: "put", unit: "/s", synod: 200, etcd: 100 },
     { table: "Work", row: "put, resident memory", unit: "MB", synod: 4, etcd: 4 },
-    { table: "Work", row: "wait", unit: "s", synod: 2, etcd: 1 },
+    { table: "Work", row: "wait", unit: "s", synod: 0.5, etcd: 1 },
   ]);
 });
 

@@ -1,7 +1,7 @@
 // The results of a comparison, for each row, system and round, and their medians.
 import { machine, type Result } from "../chart/results.js";
 import { amount, duration, markdownTable, ratio } from "../markdown.js";
-import { median } from "../median.js";
+import { median, medianRound } from "../median.js";
 import type { Figures } from "./measure.js";
 import type { Row } from "./suite.js";
 
@@ -28,12 +28,20 @@ function mediansOf(rounds: readonly Figures[]): Figures {
   return medians;
 }
 
-/**
- * The median of the ratios of each round, because whatever slows the machine down for a while slows both systems down.
- */
-function ratioOf({ row, rounds }: RowFigures, system: number): number {
+interface Round {
+  readonly own: Figures;
+  readonly etcd: Figures;
+  readonly ratio: number;
+}
+
+/** The round that tables and the chart show for a system. */
+function shownRound({ row, rounds }: RowFigures, system: number): Round {
   const name = row.shows ?? "perSecond";
-  return median(rounds[system]!.map((figures, round) => figures[name] / rounds[0]![round]![name]));
+  const all = rounds[system]!.map((own, round) => {
+    const etcd = rounds[0]![round]!;
+    return { own, etcd, ratio: own[name] / etcd[name] };
+  });
+  return medianRound(all, (round) => round.ratio);
 }
 
 function cellsOf({ unit, shows }: Row, figures: Figures) {
@@ -65,14 +73,15 @@ export function figuresLine(system: string, row: Row, figures: Figures): string 
 export function tablesOf(systems: readonly string[], { title, rows }: Table): string[] {
   return systems.slice(1).flatMap((system, i) => {
     const lines = rows.map((figures) => {
-      const { row, rounds } = figures;
-      const own = cellsOf(row, mediansOf(rounds[i + 1]!));
-      const etcd = cellsOf(row, mediansOf(rounds[0]!));
+      const { row } = figures;
+      const round = shownRound(figures, i + 1);
+      const own = cellsOf(row, round.own);
+      const etcd = cellsOf(row, round.etcd);
       return {
         work: `${row.title} (\`${row.name}\`)`,
         Synod: own.result,
         etcd: etcd.result,
-        "Synod / etcd": ratio(ratioOf(figures, i + 1)),
+        "Synod / etcd": ratio(round.ratio),
         "Synod, CPU": own.cpu,
         "etcd, CPU": etcd.cpu,
         "Synod, leader's main thread": own.mainThread,
@@ -97,20 +106,20 @@ const UNITS = {
   memory: ["MB", 1e6],
 } as const;
 
-/** The medians of the first two systems, for the chart: of what each row shows, and of the memory after it. */
+/** The figures of the first two systems, for the chart: of what each row shows, and of the memory after it. */
 export function resultsOf({ title, rows }: Table): Result[] {
   return rows.flatMap(({ row, rounds }) => {
     const result = (name: string, figure: keyof typeof UNITS): Result => {
       const [unit, divisor] = UNITS[figure];
-      const of = (system: number): number => mediansOf(rounds[system]!)[figure] / divisor;
-      return { table: title, row: name, unit, synod: of(1), etcd: of(0) };
+      const { own, etcd } = shownRound({ row, rounds }, 1);
+      return { table: title, row: name, unit, synod: own[figure] / divisor, etcd: etcd[figure] / divisor };
     };
     return [result(row.name, row.shows ?? "perSecond"), result(`${row.name}, resident memory`, "memory")];
   });
 }
 
 export function conditionsOf(rounds: number): string {
-  return `Medians of ${rounds === 1 ? "1 round" : `${rounds} rounds`}; three members on ${machine()}, fsync on.`;
+  return `The median round of ${rounds}; three members on ${machine()}, fsync on.`;
 }
 
 /** Returns null if the machine had little else to do. */
@@ -132,7 +141,7 @@ export function jsonOf(systems: readonly string[], tables: readonly Table[]): st
       title: row.row.title,
       unit: row.row.unit,
       medians: byName((i) => mediansOf(row.rounds[i]!)),
-      ratios: byName((i) => ratioOf(row, i)),
+      ratios: byName((i) => shownRound(row, i).ratio),
       rounds: byName((i) => row.rounds[i]!),
     })),
   );

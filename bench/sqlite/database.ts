@@ -3,7 +3,7 @@ import { ormPackages } from "../../test/orms/packages.js";
 import { freePorts } from "../../test/support/free-port.js";
 import { IDS, MemberProcesses } from "../../test/support/member-processes.js";
 import { stopAll } from "../../test/support/process.js";
-import { median } from "../median.js";
+import { median, medianRound } from "../median.js";
 import type { Requests } from "./database-member.js";
 
 const RUNS = 3;
@@ -52,13 +52,12 @@ export async function benchDatabase(ms: number): Promise<void> {
         });
       // The first run warms up the compilers.
       runs.shift();
-      const peers = (["logged", "alone"] as const).flatMap((peer) => [
-        `${shown(median(runs.map((run) => run[peer])))}/s`,
-        median(runs.map((run) => run.pages / run[peer])).toFixed(2),
+      const rates = medianRound(runs, (run) => run.pages / run.alone);
+      const peers = [rates.logged, rates.alone].flatMap((peer) => [
+        `${shown(peer)}/s`,
+        (rates.pages / peer).toFixed(2),
       ]);
-      console.log(
-        `| ${row.name} | ${shown(median(runs.map((run) => run.pages)))}/s | ${peers.join(" | ")} |`,
-      );
+      console.log(`| ${row.name} | ${shown(rates.pages)}/s | ${peers.join(" | ")} |`);
     }
     await longTransactions(pages);
   } finally {

@@ -5,6 +5,7 @@ import { freePorts } from "../../test/support/free-port.js";
 import { IDS, MemberProcesses } from "../../test/support/member-processes.js";
 import { stopAll } from "../../test/support/process.js";
 import { duration, markdownTable, ratio } from "../markdown.js";
+import { medianRound } from "../median.js";
 import type { Requests, Work } from "./sync-member.js";
 
 type Replicas = MemberProcesses<Requests>;
@@ -51,6 +52,6 @@ async function compare(replicas: Replicas, id: number, work: Work, ms: number): 
   await round(); // Warms up the compilers.
   const rounds = [];
   while (rounds.length < ROUNDS) rounds.push(await round());
-  const { synod, file } = rounds.sort((a, b) => a.synod / a.file - b.synod / b.file)[(ROUNDS - 1) / 2]!;
+  const { synod, file } = medianRound(rounds, ({ synod, file }) => synod / file);
   return [duration(synod), duration(file), ratio(synod / file)];
 }

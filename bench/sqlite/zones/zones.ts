@@ -6,7 +6,7 @@ import { IDS } from "../../../test/support/member-processes.js";
 import { stopAll } from "../../../test/support/process.js";
 import { amount, markdownTable, ratio } from "../../markdown.js";
 import { mean } from "../../mean.js";
-import { median } from "../../median.js";
+import { medianRound } from "../../median.js";
 import type { Work } from "./application.js";
 import { FROM_AFAR } from "./places.js";
 import { startPostgres } from "./postgres.js";
@@ -69,20 +69,19 @@ async function measure(application: Application, work: Work, callers: number, ms
 async function compare(synod: Application, postgres: Application, ms: number): Promise<void> {
   const rows: string[][] = [];
   for (const [name, work, callers] of ROWS) {
-    const own: Measured[] = [];
-    const peer: Measured[] = [];
-    for (let round = 0; round < ROUNDS; round += 1) {
-      own.push(await measure(synod, work, callers, ms));
-      peer.push(await measure(postgres, work, callers, ms));
-    }
-    const both = (field: keyof Measured): number[] =>
-      [own, peer].map((all) => median(all.map((one) => one[field])));
+    const rounds: { own: Measured; peer: Measured }[] = [];
+    while (rounds.length < ROUNDS)
+      rounds.push({
+        own: await measure(synod, work, callers, ms),
+        peer: await measure(postgres, work, callers, ms),
+      });
+    const { own, peer } = medianRound(rounds, ({ own, peer }) => own.rate / peer.rate);
     rows.push([
       name,
       String(callers),
-      ...both("rate").map((rate) => `${amount(rate)}/s`),
-      ratio(median(own.map(({ rate }, round) => rate / peer[round]!.rate))),
-      ...both("p99").map((p99) => amount(Math.round(p99), "ms")),
+      ...[own, peer].map(({ rate }) => `${amount(rate)}/s`),
+      ratio(own.rate / peer.rate),
+      ...[own, peer].map(({ p99 }) => amount(Math.round(p99), "ms")),
     ]);
   }
   const header = ["work", "callers in each", "Synod", "PostgreSQL", "ratio", "p99, Synod", "p99, PostgreSQL"];
