@@ -2,6 +2,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
+/** Notices for third-party code that a package contains without shipping them. */
+const NOTICES = { "@sqlite.org/sqlite-wasm": new URL("sqlite-notices.txt", import.meta.url) };
+
 /** The licence that a package ships, either in a file or at the top of its sources. */
 function licenceOf(directory, files) {
   const names = readdirSync(directory).filter((name) => /^(?:licen[cs]e|notice|copying)/i.test(name));
@@ -22,7 +25,8 @@ export function licencesOf(inputs, opening) {
   const texts = new Map();
   for (const [directory, files] of [...packages].sort()) {
     const { name, version } = JSON.parse(readFileSync(join(directory, "package.json"), "utf8"));
-    for (const text of licenceOf(directory, files)) {
+    const notices = name in NOTICES ? [readFileSync(NOTICES[name], "utf8").trim()] : [];
+    for (const text of [...licenceOf(directory, files), ...notices]) {
       texts.set(text, [...(texts.get(text) ?? []), `${name} ${version}`]);
     }
   }

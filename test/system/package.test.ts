@@ -41,18 +41,29 @@ describe("npm pack", () => {
     files = paths;
     const install = blocksOf("docs/install.md", "sh", "## Install").find((block) => /^npm init/.test(block))!;
     assert.ok(install.includes(` ../synod/${filename}\n`));
-    run(project, "sh", "-ec", install.replace("../synod/", `${QUIETLY.join(" ")} ./`));
+    run(project, "sh", "-ec", install.replace("../synod/", `--omit=optional ${QUIETLY.join(" ")} ./`));
   });
 
   test("contains the program, the library and its documents, and nothing else", () => {
     const needed = ["bin/synod.js", "dist/src/index.js", "dist/src/index.d.ts", "README.md", "LICENSE"];
     for (const path of [...needed, "dist/program/playground.html"]) assert.ok(files.includes(path), path);
     const allowed =
-      /^(?:bin\/|dist\/(?:cjs|program|src)\/|package\.json$|README\.md$|LICENSE$|CHANGELOG\.md$)/;
+      /^(?:bin\/|docs\/|dist\/(?:cjs|program|src)\/|package\.json$|(?:README|CHANGELOG|SECURITY)\.md$|LICENSE$)/;
     const odd = files.filter(
       (path) => !allowed.test(path) || /\.test\.|-contract\.|-for-tests\.|\.built$/.test(path),
     );
     assert.deepEqual(odd, []);
+  });
+
+  test("contains every page of the manual that its code cites", () => {
+    const cited = files
+      .filter((path) => /^dist\/(?!src\/packages).*\.(?:js|ts)$/.test(path))
+      .flatMap((path) => readFileSync(join(ROOT, path), "utf8").match(/(?<![\w/])docs\/[\w/-]+\.md/g) ?? []);
+    assert.ok(cited.includes("docs/undo.md"));
+    assert.deepEqual(
+      cited.filter((page) => !files.includes(page)),
+      [],
+    );
   });
 
   test("adds no other package to a program that embeds it, and lacks no file of its own", () => {
@@ -89,6 +100,8 @@ describe("npm pack", () => {
       );
     });
     assert.ok(names.includes("commander"));
+    for (const holder of ["The Emscripten Authors", "Rich Felker"])
+      assert.ok(licences.includes(holder), holder);
     for (const name of new Set(names)) assert.match(licences, new RegExp(`(?:^|, )${name} \\d.*:$`, "m"));
   });
 

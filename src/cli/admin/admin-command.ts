@@ -9,7 +9,8 @@ Commands, which follow the URL:
 ${ACTIONS.map(({ name, argument = "", description }) => `  ${`${name} ${argument}`.padEnd(20)}${description}`).join("\n")}
 
 Pass the token in SYNOD_ADMIN_TOKEN or --admin-token-file. With synod sql serve, the clients' SYNOD_TOKEN is enough
-for status and, unless it is read-only, for backup. See docs/library/admin.md.`;
+for status and, unless it is read-only, for backup.
+See docs/library/admin.md in the Synod package.`;
 
 export function adminCommand(): Command {
   return new Command("admin")

@@ -28,11 +28,12 @@ const SERVE_HELP = `
 Without options, it runs a single-member cluster on localhost. Every option can also be set with an environment
 variable (SYNOD_DATA_DIR for --data-dir) or in the YAML file named by --config-file (data-dir: ...). Options
 override variables, and variables override the file. etcd's variables (ETCD_DATA_DIR) and its other settings
-are accepted too; docs/etcd-server/differences.md describes how they are handled.
+are accepted too; docs/etcd-server/differences.md in the Synod package describes how they are handled.
 
 SIGTERM and SIGINT shut the member down gracefully: it finishes the requests in progress and hands over
 leadership. A second SIGINT stops it immediately. Closing the terminal (SIGHUP) also shuts it down, unless its
-output goes elsewhere, as with nohup. https:// URLs need certificates; see TLS in docs/etcd-server/configuration.md.`;
+output goes elsewhere, as with nohup. https:// URLs need certificates.
+See TLS in docs/etcd-server/configuration.md.`;
 
 /** The headings of the help. A setting is under the last one that matches its name. */
 const GROUPS: readonly (readonly [heading: string, names: RegExp])[] = [

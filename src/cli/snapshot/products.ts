@@ -62,7 +62,7 @@ const PROGRAM: Product = {
     Promise.reject(
       new CommandFailed(
         'only its own program can replay this state machine\'s log: call rewind from "synod" with your ' +
-          "machine, as docs/undo.md shows. To save its last state, start the program, and save the " +
+          "machine, as Synod's docs/undo.md shows. To save its last state, start the program, and save the " +
           "pieces of snapshot(), which needs no majority",
       ),
     ),

@@ -15,7 +15,8 @@ ${DOT_COMMANDS_HELP}`;
 const SERVE_HELP = `
 Clients need one of the tokens in SYNOD_TOKEN or in --token-file. Without --discover, the database has one replica.
 Every option can also be set with an environment variable (SYNOD_DATA_DIR for --data-dir). SIGTERM and SIGINT let
-open transactions finish, and hand over leadership. See docs/database/server.md.`;
+open transactions finish, and hand over leadership.
+See docs/database/server.md in the Synod package.`;
 
 export function sqlCommand(): Command {
   const command = new Command("sql")
