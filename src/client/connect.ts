@@ -6,6 +6,16 @@ import { NODE_HOST } from "./connection/node-host.js";
 /**
  * Returns a client. It connects when it is first used, and keeps the process running until `close` is called. Throws
  * `InvalidArgument` for invalid options.
+ *
+ * @example
+ * ```ts
+ * import { connect } from "synod/client";
+ *
+ * const client = connect({ endpoints: ["10.0.0.1:2379", "10.0.0.2:2379", "10.0.0.3:2379"] });
+ * await client.put("greeting", "hello");
+ * console.log((await client.get("greeting"))?.value); // hello
+ * await client.close();
+ * ```
  */
 export function connect(options: ConnectOptions): Client {
   return connectOn(NODE_HOST, options);

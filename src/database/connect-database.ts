@@ -18,6 +18,19 @@ import { checkWatch } from "./program/watch-options.js";
  * A client for `synod sql serve`, or for replicas that `listen`. It connects with its first call, stays with one
  * replica, and moves to another when that fails or hangs. A call that may have committed is never repeated, but fails
  * with `OUTCOME_UNKNOWN`. Throws a `TypeError` if an option is invalid.
+ *
+ * @example
+ * ```ts
+ * import { createClient } from "@libsql/client";
+ * import { connectDatabase } from "synod/database";
+ *
+ * const database = connectDatabase({
+ *   urls: ["https://db-1:8080", "https://db-2:8080", "https://db-3:8080"],
+ *   authToken: process.env.SYNOD_TOKEN!,
+ * });
+ * const client = createClient({ url: "http://synod", fetch: database.fetch });
+ * const { rows } = await client.execute("SELECT text FROM notes");
+ * ```
  */
 export function connectDatabase(options: ConnectOptions): ConnectedDatabase {
   checkKnown("connectDatabase", options, ["urls", "authToken", "ca", "failoverTimeoutMs"]);

@@ -29,6 +29,20 @@ import { slowLogOf } from "./tasks/observations.js";
  * `TypeError` if an option is invalid, or names another replica than that. Other problems reject `started()` and
  * `ready()`, or resolve `crashed`. In the builds of Next.js and SvelteKit it starts nothing, migrations are skipped,
  * and queries fail.
+ *
+ * @example
+ * ```ts
+ * import { openDatabase } from "synod/database";
+ *
+ * const members = { 1: "10.0.0.1:7000", 2: "10.0.0.2:7000", 3: "10.0.0.3:7000" };
+ * const secret = process.env.CLUSTER_SECRET;
+ * const database = openDatabase({ id: 1, members, secret, dataDir: "data" });
+ * await database.ready();
+ *
+ * const db = database.connectSync(); // the better-sqlite3 API
+ * await database.exclusively(() => db.exec("CREATE TABLE IF NOT EXISTS notes (text TEXT)"));
+ * db.prepare("INSERT INTO notes VALUES (?)").run("hello");
+ * ```
  */
 export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
   checkKnown("openDatabase", options, OPTIONS);

@@ -43,6 +43,22 @@ import type { Inquiry } from "./wire/newcomer.js";
 /**
  * Starts a replica. Throws a `TypeError` if an option is invalid. Other problems reject `started()` and `ready()`, or
  * resolve `crashed`.
+ *
+ * @example
+ * ```ts
+ * import { createReplica, jsonMachine } from "synod";
+ *
+ * const machine = jsonMachine({
+ *   initial: { total: 0 },
+ *   commands: { add: (state, amount: number) => (state.total += amount) },
+ *   queries: { total: (state) => state.total },
+ * });
+ * const members = { 1: "10.0.0.1:7000", 2: "10.0.0.2:7000", 3: "10.0.0.3:7000" };
+ * const secret = process.env.CLUSTER_SECRET;
+ * const replica = createReplica({ id: 1, members, secret, dataDir: "data", machine });
+ * await replica.ready({ signal: AbortSignal.timeout(60_000) });
+ * await replica.commands.add(2);
+ * ```
  */
 export function createReplica<
   Command,

@@ -61,6 +61,22 @@ export function createNode<Module = ObjectTypes>(options: ModuleNodeOptions): Ob
 /**
  * Starts a node. Throws a `TypeError` if an option is invalid. Other problems reject `started()` and `ready()`, or
  * resolve `crashed`.
+ *
+ * @example
+ * ```ts
+ * import { createNode, jsonObject } from "synod/objects";
+ *
+ * const cart = jsonObject({
+ *   initial: { items: [] as string[] },
+ *   commands: { add: (state, item: string) => state.items.push(item) },
+ *   queries: { items: (state) => state.items },
+ * });
+ * const members = { 1: "10.0.0.1:7000", 2: "10.0.0.2:7000", 3: "10.0.0.3:7000" };
+ * const secret = process.env.CLUSTER_SECRET;
+ * const node = createNode({ id: 1, members, secret, dataDir: "data", objects: { cart } });
+ * await node.ready();
+ * await node.objects.cart.get("ada").commands.add("tea");
+ * ```
  */
 export function createNode<Types extends ObjectTypes>(options: NodeOptions<Types>): ObjectNode<Types>;
 export function createNode(options: NodeOptions<ObjectTypes> | ModuleNodeOptions): ObjectNode<ObjectTypes> {

@@ -96,6 +96,23 @@ export interface SimulateObjectsOptions<Types extends ObjectTypes, Next extends 
  * sizes. `effects` are never called. Commands need not be deterministic: `Date`, `Math.random` and the global
  * `crypto.randomUUID` follow from the seed. It also rejects if `overall` does not hold, if a migration fails or is
  * missing, if a command goes on after it has returned, or if an alarm or a message keeps failing at the end of a run.
+ *
+ * @example
+ * ```ts
+ * import { jsonMachine } from "synod";
+ * import { simulate } from "synod/testing";
+ *
+ * const machine = () => jsonMachine({
+ *   initial: { total: 0 },
+ *   commands: { add: (state, amount: number) => (state.total += amount) },
+ *   queries: { total: (state) => state.total },
+ * });
+ * await simulate({
+ *   machine,
+ *   commands: (random) => ({ add: Math.floor(random() * 10) }),
+ *   invariant: (state) => state.total >= 0,
+ * });
+ * ```
  */
 export async function simulate<
   Machine extends SomeMachine,

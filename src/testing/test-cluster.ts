@@ -86,7 +86,26 @@ export interface ObjectCluster<Types extends ObjectTypes>
   jump(ms: number): void;
 }
 
-/** Starts a cluster in memory, with a `machine` or with `objects`, and resolves when it is ready. */
+/**
+ * Starts a cluster in memory, with a `machine` or with `objects`, and resolves when it is ready.
+ *
+ * @example
+ * ```ts
+ * import { jsonMachine } from "synod";
+ * import { testCluster } from "synod/testing";
+ *
+ * const machine = () => jsonMachine({
+ *   initial: { total: 0 },
+ *   commands: { add: (state, amount: number) => (state.total += amount) },
+ *   queries: { total: (state) => state.total },
+ * });
+ * const cluster = await testCluster({ machine });
+ * await cluster.replica(1).commands.add(2);
+ * cluster.crash(1);
+ * console.log(await cluster.replica(2).queries.total()); // 2
+ * await cluster.close();
+ * ```
+ */
 export function testCluster<Machine extends SomeMachine, Types extends ObjectTypes | undefined = undefined>(
   options: TestClusterOptions<Machine> | ObjectClusterOptions<NonNullable<Types>>,
 ): Promise<undefined extends Types ? TestCluster<Machine> : ObjectCluster<NonNullable<Types>>>;

@@ -5,7 +5,7 @@ const GUIDES: Readonly<Record<string, string>> = {
   synod: "[Your own state machine](../state-machines/quick-start.md)",
   "synod/client": "[The client](../etcd-server/client.md)",
   "synod/database": "[Replicated SQLite](../database/guide.md)",
-  "synod/drizzle": "[Drizzle](../other-sql/drizzle.md)",
+  "synod/drizzle": "[Named commands with Drizzle](../other-sql/drizzle.md)",
   "synod/paxos": "[Learning Paxos](../learning.md)",
   "synod/objects": "[Replicated objects](../objects/guide.md)",
   "synod/sqlite": "[SQLite with named commands](../other-sql/named-commands.md)",
@@ -45,10 +45,14 @@ export function apiReference({ name, types }: (typeof ENTRY_POINTS)[number]): st
     const related = all.filter((other) => other !== key && words.has(other));
     return [
       `### ${key}`,
-      ...declarations.flatMap((one) => [
-        one.comment.replace("@deprecated", "**Deprecated.**"),
-        `\`\`\`ts\n${codeOf(one)}\n\`\`\``,
-      ]),
+      ...declarations.flatMap((one) => {
+        const [description, ...examples] = one.comment.split("\n\n@example\n");
+        return [
+          description!.replace("@deprecated", "**Deprecated.**"),
+          `\`\`\`ts\n${codeOf(one)}\n\`\`\``,
+          ...examples.flatMap((example) => ["Example:", example]),
+        ];
+      }),
       related.length === 0 ? "" : `See ${related.map(link).join(", ")}.`,
     ].filter((part) => part !== "");
   };

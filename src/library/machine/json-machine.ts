@@ -45,6 +45,17 @@ export function jsonMachine<State extends object, Command, Result, Query, Answer
 /**
  * Makes a state machine from an initial state and functions by name, which execute commands and answer queries.
  * `replica.commands.NAME(argument)` and `replica.queries.NAME(argument)` call them.
+ *
+ * @example
+ * ```ts
+ * import { jsonMachine } from "synod";
+ *
+ * export const counter = jsonMachine({
+ *   initial: { total: 0 },
+ *   commands: { add: (state, amount: number) => (state.total += amount) },
+ *   queries: { total: (state) => state.total },
+ * });
+ * ```
  */
 export function jsonMachine<
   State extends object,

@@ -126,7 +126,20 @@ export type ObjectTypes = Readonly<
   >
 >;
 
-/** Defines a type of object, for the option `objects` of `createNode`. Throws a `TypeError` if an option is invalid. */
+/**
+ * Defines a type of object, for the option `objects` of `createNode`. Throws a `TypeError` if an option is invalid.
+ *
+ * @example
+ * ```ts
+ * import { jsonObject } from "synod/objects";
+ *
+ * export const cart = jsonObject({
+ *   initial: { items: [] as string[] },
+ *   commands: { add: (state, item: string) => state.items.push(item) },
+ *   queries: { items: (state) => state.items },
+ * });
+ * ```
+ */
 export function jsonObject<
   State extends object,
   Commands extends ObjectCommands<State>,
