@@ -6,8 +6,8 @@ import { CONTENTS, placeOf } from "./places.js";
 
 /** The headings of the products' groups, and their shorter names for the top bar. */
 const PRODUCTS = {
-  "The etcd server": "etcd server",
   "A replicated database": "Database",
+  "The etcd server": "etcd server",
   Objects: "Objects",
   "Your own state machine": "State machine",
 };

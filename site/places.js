@@ -5,7 +5,13 @@ import { join } from "node:path";
 /** The list of the manual's pages. */
 export const CONTENTS = "docs/README.md";
 /** The pages of the manual that are not in docs/. */
-export const TOP_PAGES = ["README.md", "CONTRIBUTING.md", "SECURITY.md", "CHANGELOG.md"];
+export const TOP_PAGES = [
+  "README.md",
+  "CONTRIBUTING.md",
+  "SECURITY.md",
+  "CHANGELOG.md",
+  "examples/README.md",
+];
 
 /** @type {(path: string) => boolean} */
 export const isPage = (path) => TOP_PAGES.includes(path) || /^docs\/.*\.md$/.test(path);

@@ -1,4 +1,4 @@
-// One node of the chat. Start three: node server.ts 1, 2 and 3. docs/objects/guide.md explains the rest.
+// One node of the chat. Start three: node server.ts 1, 2 and 3. docs/objects/quick-start.md explains the rest.
 import { readFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { createNode } from "synod/objects";

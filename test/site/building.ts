@@ -9,6 +9,7 @@ import { BASE, startSite } from "./program.js";
 const PRODUCTS = ["The etcd server", "A replicated database", "Objects", "Your own state machine"];
 const SMALLEST = {
   "README.md": "# Home",
+  "examples/README.md": "# Examples",
   "CONTRIBUTING.md": "# Contributing",
   "SECURITY.md": "# Security",
   "CHANGELOG.md": "# Changelog",

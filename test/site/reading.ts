@@ -20,6 +20,7 @@ const PAGES = [
   "CONTRIBUTING.md",
   "SECURITY.md",
   "CHANGELOG.md",
+  "examples/README.md",
   ...readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),
@@ -86,7 +87,7 @@ describe("reading", () => {
 
   test("the top bar leads to a product, whose group the sidebar then shows", async () => {
     await open("SECURITY.md");
-    const tabs = ["etcd server", "Database", "Objects", "State machine", "API", "Playground"];
+    const tabs = ["Database", "etcd server", "Objects", "State machine", "API", "Playground"];
     assert.deepEqual(await all(".VPNavBarMenuLink", "textContent"), tabs);
     await browser.click(".VPNavBarMenuLink", "Objects");
     await browser.until(`document.querySelector(".VPNavBarMenuLink.active")?.textContent === "Objects"`);
@@ -110,7 +111,7 @@ describe("reading", () => {
       ["How many servers do I need?", /questions\.html#how-many/],
       ["add a node", /questions\.html#how-do-i-add/],
       ["my disk is full", /operations\.html#full-disk/],
-      ["how do I change the schema", /\/sqlite\.html#changing-the-schema/],
+      ["how do I change the schema", /\/database\/guide\.html#changing-the-schema/],
     ] as const)
       assert.match((await search(question)).slice(0, 3).join(" "), answer, question);
   });

@@ -9,8 +9,8 @@ sql:
   tokenSecret: ""
   # Required: a secret whose key `token` has another token, for `synod admin`. After a change, restart the pods.
   adminTokenSecret: ""
-  # A pod that is stopped still serves for the first time, and open transactions then get the second. The grace period
-  # is 15 s longer than both.
+  # A stopping pod keeps serving for the delay, and open transactions then have until the timeout. The grace period
+  # is 15 s longer than their sum.
   shutdownDelaySeconds: 5
   shutdownTimeoutSeconds: 10
   # To lower `replicas`, remove the last pods with `synod admin URL remove-member`, and give the new number here too.

@@ -1,4 +1,4 @@
-// The commands of docs/etcd-server/operations.md restore a cluster in its old place, with its old token, under a
+// The commands of docs/backups.md restore a cluster in its old place, with its old token, under a
 // running client.
 
 import assert from "node:assert/strict";
