@@ -62,10 +62,17 @@ function serveClients(stage: Stage): Promise<void> {
     // What a replica no longer needs goes with its next save.
     await commit("CREATE TABLE last (a)");
     await untilMended(world, reach);
+    await untilSavesEnd(stage);
     judge(stage);
     await checkIdleBorder(stage);
   };
   return world.run(work, () => faults.whileForming());
+}
+
+/** Even an idle replica saves its state now and then, which pins it. A pin that has leaked outlasts this wait. */
+async function untilSavesEnd({ world }: Stage): Promise<void> {
+  const isPinned = (): boolean => world.serving.some(({ machine }) => !machine.durable.state.pins.isEmpty);
+  for (let ms = 0; ms < 200 && isPinned(); ms += 10) await world.sleep(10);
 }
 
 /** A program that runs on a witness too gets an error that invites no retry. */

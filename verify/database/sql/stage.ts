@@ -96,7 +96,7 @@ export class Stage {
   /** Then no call may fail, except as it would on a local file. */
   isCalm = true;
   hasRightClocks = true;
-  /** A synchronous call has kept its program from the next step of a rebuild, whose guard may then refuse the DROP. */
+  /** A synchronous callback kept its program from the next step of a rebuild, whose guard may then refuse the DROP. */
   hasBlockedRebuild = false;
 
   constructor(seed: number) {

@@ -24,6 +24,7 @@ export class SyncCallback {
   readonly #server: Server;
   readonly #unblock: () => void;
   readonly #catchUps: { readonly from: number; readonly to: number }[] = [];
+  readonly #stopWatching: () => void;
   readonly startedAt: number;
 
   static async begin(stage: Stage, server: Server): Promise<SyncCallback> {
@@ -35,6 +36,9 @@ export class SyncCallback {
     this.#server = server;
     this.#unblock = unblock;
     this.startedAt = stage.world.time.now();
+    this.#stopWatching = stage.isCalm
+      ? every(stage.world.time, CHECK_MS, () => this.#noteBlockedRebuild())
+      : () => {};
   }
 
   /** A read that begins now must see all that was committed by this time. */
@@ -48,8 +52,14 @@ export class SyncCallback {
   }
 
   end(): void {
+    this.#stopWatching();
     this.#server.sync.endCallback();
     this.#unblock();
+  }
+
+  #noteBlockedRebuild(): void {
+    const { turnHolder } = this.#server.context;
+    if (turnHolder instanceof Session && turnHolder.rebuild?.isStep) this.#stage.hasBlockedRebuild = true;
   }
 
   async #sleepThrough(wait: Wait, timeoutMs: number): Promise<void> {
@@ -60,9 +70,10 @@ export class SyncCallback {
     const { name } = thread.outbound.lastQuestion;
     const maxMs = timeoutMs + GRACE_MS + (wait.mayCommit ? COMMIT_MS : 0);
     let deadlockedMs = 0;
+    let waitedMs = 0;
     const stop = every(context.replica.clock, CHECK_MS, () => {
-      if (this.#stage.isCalm && context.turnHolder instanceof Session && context.turnHolder.rebuild?.isStep)
-        this.#stage.hasBlockedRebuild = true;
+      // Ticks are counted, because no timeout can fire while the whole process is paused.
+      waitedMs += CHECK_MS;
       // A client of the port goes on without this thread.
       const isOwn = (): boolean =>
         !context.openWork.list().some((work) => work.hasLock && work.origin === "port");
@@ -70,7 +81,7 @@ export class SyncCallback {
         (Number.isFinite(context.silentSince) && isOwn()) || context.turnHolder?.waitsForProgram;
       deadlockedMs = name === "takeTurn" && isHolderSilent ? deadlockedMs + CHECK_MS : 0;
       assert.ok(deadlockedMs < DEADLOCK_MS, "avoidsDeadlock: a synchronous write waits for its own thread");
-      assert.ok(world.time.now() <= from + maxMs, `blocksBriefly: ${name} takes over ${maxMs} ms`);
+      assert.ok(waitedMs <= maxMs, `blocksBriefly: ${name} takes over ${maxMs} ms`);
       program.replica.shared.giveSignOfLife();
     });
     await thread.sleepUntilAnswer().finally(stop);
