@@ -51,6 +51,21 @@ for (const ending of ["ROLLBACK", "COMMIT", "INSERT INTO t VALUES (1)"])
       await client.execute("INSERT INTO t VALUES (1)");
     }));
 
+for (const end of ["a kill", "its idle timeout"])
+  test(`a transaction that has seen a lost row gets SQLITE_BUSY for ROLLBACK after ${end}`, () =>
+    onCluster(async (follower, { client, sessions }, cluster) => {
+      const { openWork, timeouts } = sessions.context;
+      await client.execute(SCHEMA);
+      await insertLate(cluster, follower, 60_000);
+      const stream = await client.begin();
+      assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, [[1n]]);
+      cluster.kill(follower.id);
+      if (end === "a kill") await openWork.kill(openWork.list()[0]!.id);
+      else await cluster.sleep(timeouts.idleTransactionMs + 100);
+      await assert.rejects(stream.execute("ROLLBACK"), { code: "SQLITE_BUSY" });
+      await stream.execute("INSERT INTO t VALUES (1)");
+    }));
+
 for (const begin of ["BEGIN", "BEGIN TRANSACTION READONLY"])
   test(`a live query with ${begin} waits until its replica has a majority again`, () =>
     onCluster(async ({ id, client, program }, _leader, cluster) => {

@@ -55,12 +55,15 @@ interface Writing {
   owesBegin: boolean;
 }
 
+interface Failed {
+  readonly kind: "failed";
+  readonly error: SqlError;
+  /** Set if the transaction was ended between two statements, until the client gets the error. */
+  readonly unreported?: WorkerAttempt | undefined;
+}
+
 /** It is `deferred` on a lasting connection between a plain `BEGIN` and the first statement. */
-type Transaction =
-  | Writing
-  | ReadOnlyTransaction
-  | { readonly kind: "deferred" }
-  | { readonly kind: "failed"; readonly error: SqlError };
+type Transaction = Writing | ReadOnlyTransaction | { readonly kind: "deferred" } | Failed;
 
 export class Session implements Killable {
   readonly #context: Context;
@@ -357,8 +360,11 @@ export class Session implements Killable {
     const first = queries[0]!;
     const kind = kindOf(first.sql);
     if (transaction?.kind === "failed") {
-      if (endsTransaction(kind)) this.#transaction = null;
-      if (kind !== "rollback") throw transaction.error;
+      const { error, unreported } = transaction;
+      this.#transaction = endsTransaction(kind) ? null : { kind: "failed", error };
+      if (kind !== "rollback") throw error;
+      // Rule 8: a client that has seen no error may act on the rows that it has read.
+      await unreported?.confirmBase();
       return null;
     }
     if (kind === "begin" || kind === "beginReadOnly") {
@@ -592,7 +598,8 @@ export class Session implements Killable {
   /** Ends the transaction without a commit. With an `error`, statements get that until the client ends it too. */
   #abort(error: SqlError | null): void {
     const transaction = this.#transaction;
-    this.#transaction = error === null ? null : { kind: "failed", error };
+    const unreported = transaction?.kind === "writing" && !this.#isRunning ? transaction.attempt : undefined;
+    this.#transaction = error === null ? null : { kind: "failed", error, unreported };
     this.#context.replica.clock.cancel(this.#idleTimer);
     if (transaction?.kind === "readOnly") this.#context.pages.release(transaction.snapshot);
     if (transaction?.kind !== "writing") return;
