@@ -44,6 +44,33 @@ test("token removed: its transactions and watches end, also if it only loses its
     }
   }));
 
+test("a stream keeps its pragmas on another replica if its port closes during a request", () =>
+  onCluster(async (own, other, cluster) => {
+    let { port, service } = await portOn(own);
+    const stream = new TestClient((path, body) => post(service, path, body)).stream();
+    await stream.execute("PRAGMA foreign_keys = OFF");
+    const running = stream.execute("CREATE TABLE t (a)");
+    await cluster.sleep(0.01);
+    await port.close();
+    await running;
+    ({ port, service } = await portOn(other));
+    assert.deepEqual((await stream.execute("PRAGMA foreign_keys")).rows, [[0n]]);
+  }));
+
+test("a savepoint that the server aborts still counts, so that an ORM can roll back to it", () =>
+  onCluster(async (own) => {
+    const { service } = await portOn(own);
+    const state = { values: encodeValues(NEW_CONNECTION), rebuild: null, levels: null };
+    const connection = { id: "1", state, queuedMs: 0, patienceMs: null };
+    const run = async (baton: string | null, sql: string, gone?: AbortSignal) => {
+      const body = JSON.stringify({ baton, connection, requests: [{ type: "execute", stmt: { sql } }] });
+      return JSON.parse((await post(service, CONNECTION_PATH, body, gone)).body);
+    };
+    const { baton } = await run(null, "BEGIN");
+    const answer = await run(baton, "SAVEPOINT a", AbortSignal.abort());
+    assert.deepEqual([answer.results[0].type, answer.connection.levels], ["ok", [null, "a"]]);
+  }));
+
 test("a drain serves all at first, then only open transactions, and those for a bounded time", () =>
   onCluster(async (own, _leader, cluster) => {
     for (const finishes of [true, false]) {

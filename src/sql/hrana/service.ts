@@ -47,7 +47,7 @@ export function workHasEnded(): HttpAnswer {
   return refusal(
     400,
     "STREAM_EXPIRED",
-    "the fetch that exclusively() provides cannot be used after the callback returns: use database.fetch",
+    "the fetch that exclusively() provides cannot be used after the callback has finished: use database.fetch",
   );
 }
 
@@ -184,9 +184,7 @@ export class HranaService {
     this.#running += 1;
     try {
       const response = await stream.answer(request, maxAnswerBytes);
-      const isCutOff = this.#isClosed && !stream.isClosed && stream.idleState === null;
-      // Without a baton, some clients would send the rest of their transaction to another replica as a new stream.
-      const last = isCutOff ? EXPIRED_BATON : null;
+      const last = this.#isClosed && !stream.isClosed ? this.#batonAfterClose(stream) : null;
       if (this.#isClosed || gone?.aborted) stream.close();
       const next = stream.isClosed ? last : this.#keep(stream);
       const baseUrl = next !== null && this.#waiting.has(next) ? this.#url : undefined;
@@ -204,6 +202,16 @@ export class HranaService {
       gone?.removeEventListener("abort", abandon);
       this.#running -= 1;
     }
+  }
+
+  /**
+   * Without a baton, some clients would continue on another replica with a new stream, which has neither their
+   * transaction nor their pragmas.
+   */
+  #batonAfterClose({ idleState }: Stream): string {
+    return idleState === null
+      ? EXPIRED_BATON
+      : batonOf(this.#backend.replica.options.randomHex(16), idleState);
   }
 
   #spend(baton: string | null): void {

@@ -148,6 +148,8 @@ export class LastingConnection {
       if (outcome instanceof SqlError) await this.#giveUp();
       return kind === "rollback" ? NO_RESULT : outcome;
     }
+    // A client whose token was removed still gets this answer.
+    if (outcome instanceof SqlError && this.#isClientGone) session.endTransaction(outcome);
     if (outcome instanceof SqlError && !session.hasFailedTransaction) return outcome;
     if (kind === "savepoint") this.levels.push(name);
     else if (kind === "rollbackTo" && level >= 0) this.levels.length = level + 1;
