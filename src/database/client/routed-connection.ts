@@ -212,7 +212,7 @@ export class RoutedConnection implements Sqlite3Connection {
     if (isHeard) this.#carried = { ...this.#carried, hasTemporaryObjects: false };
     return new SqlError(
       "SQLITE_ABORT",
-      "this connection has lost its temporary tables because their replica became unavailable: create them again",
+      "this connection has lost its temporary tables after a long idle time or a replica failure: create them again",
     );
   }
 

@@ -75,7 +75,7 @@ export function clientHasGone(): SqlError {
 
 export function idleForTooLong(ms: number): SqlError {
   return busy(
-    `the transaction was rolled back after ${ms} ms without a statement: avoid slow work or other writes while a transaction is open, or raise idleTransactionMs`,
+    `the transaction was rolled back after ${ms} ms without a statement: do not wait for slow work or for outside writes while a transaction is open, or raise idleTransactionMs`,
   );
 }
 

@@ -153,7 +153,7 @@ export class LocalConnection {
 
 function usedBySchema(name: string): SqlError {
   return refused(
-    `the schema uses ${name}(), which must be the same on all connections and replicas: give your function another name, or drop the objects that use it from a connection without the function`,
+    `the schema uses ${name}(), which must be the same on all connections and replicas: give your function another name, or open a connection without the function and drop the objects that use it`,
   );
 }
 
