@@ -6,6 +6,13 @@ import { COMMANDS, versionText } from "./commands.js";
 import { CommandFailed, explained, UsageError } from "./failures.js";
 import { CLIENT_SETTINGS, strayVariables } from "./variables.js";
 
+const BY_PRODUCT = `
+Where to start:
+  the database                 sql, admin and snapshot
+  objects and state machines   admin and snapshot
+  the etcd server              serve or dev, and the client commands such as put and get, which take the options above
+The manual begins at docs/README.md in the Synod package.`;
+
 /** Loads the commands that `args` names. The others are only listed. */
 export async function buildProgram(args: readonly string[]): Promise<Command> {
   const program = new Command("synod")
@@ -16,6 +23,7 @@ export async function buildProgram(args: readonly string[]): Promise<Command> {
     // The flags and arguments of other commands are not known without loading them.
     .configureHelp({ subcommandTerm: (command) => command.name() })
     .helpCommand(true)
+    .addHelpText("after", BY_PRODUCT)
     .version(versionText(), "--version", "prints the version of synod");
   addClientFlags(program);
   for (const { name, description, load } of COMMANDS) {

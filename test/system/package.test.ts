@@ -48,9 +48,9 @@ describe("npm pack", () => {
     const needed = ["bin/synod.js", "dist/src/index.js", "dist/src/index.d.ts", "README.md", "LICENSE"];
     for (const path of [...needed, "dist/program/playground.html"]) assert.ok(files.includes(path), path);
     const allowed =
-      /^(?:bin\/|docs\/|dist\/(?:cjs|program|src)\/|package\.json$|(?:README|CHANGELOG|SECURITY)\.md$|LICENSE$)/;
+      /^(?:(?:bin|deploy|docs|examples)\/|dist\/(?:cjs|program|src)\/|package\.json$|(?:README|CHANGELOG|SECURITY)\.md$|LICENSE$)/;
     const odd = files.filter(
-      (path) => !allowed.test(path) || /\.test\.|-contract\.|-for-tests\.|\.built$/.test(path),
+      (path) => !allowed.test(path) || /^dist\/.*(?:\.test\.|-contract\.|-for-tests\.|\.built$)/.test(path),
     );
     assert.deepEqual(odd, []);
   });

@@ -78,7 +78,11 @@ function conclusionOf(report: Report, isApplied: boolean): string[] {
   const written = countOf(groups, "insert", "overwrite");
   const left = countOf(groups, ...VERDICTS) - countOf(groups, "equal") - written;
   const rest = left === 0 ? "" : `; ${counted(left, unit)} left out`;
-  if (!hasChanges(report)) return [`Nothing to copy${rest}.`];
+  if (!hasChanges(report))
+    return [
+      `Nothing to copy${rest}.`,
+      ...(left === 0 ? ["If data is still missing, use a backup from an earlier time or slot."] : []),
+    ];
   if (isApplied) return [`Wrote ${counted(written, unit)}${rest}.`];
   const narrower = unit === "row" ? "--where" : "a longer --prefix";
   return [

@@ -30,7 +30,7 @@ Without a log archive, add --data-dir: that directory's log is replayed on the n
 log is complete, the data directory can also be the source. The etcd server's log has no timestamps, so it needs
 --until-slot.
 
-To find the target time or slot, use snapshot history.
+To find the target time or slot, use snapshot history. See docs/undo.md in the Synod package.
 ${MOMENT_HELP}`;
 
 const STAGES = {
@@ -54,11 +54,7 @@ export function rewindCommand(): Command {
       "--until <time>",
       'a timestamp with a time zone such as "2027-01-05 14:02:59Z", a duration before now such as 10m, or latest',
     )
-    .option(
-      "--until-slot <slot>",
-      "the last slot to include, instead of --until",
-      integerFlag("--until-slot"),
-    )
+    .option("--until-slot <slot>", "the last slot to include, instead of --until", slotOf)
     .option("--data-dir <dir>", "read the log from this member's data directory instead of a log archive")
     .addOption(identityOption())
     .addHelpText("after", HELP);
@@ -74,6 +70,13 @@ export function rewindCommand(): Command {
       rewind(sourceOf(checkedPlace(from), flags.dataDir, readingOf(command)), moment, to),
     );
   });
+}
+
+function slotOf(text: string): number {
+  if (/^[+-]?\d/.test(text)) return integerFlag("--until-slot")(text);
+  throw new UsageError(
+    `--until-slot needs a slot number from synod snapshot history, not ${JSON.stringify(text)}`,
+  );
 }
 
 function momentOf({ until, untilSlot }: RewindFlags): Moment {

@@ -28,7 +28,9 @@ export async function restore(command: Command, backup: string, dataDir: string)
     );
   await mended(backup, () => refuseIfLogIsNewer(checkedPlace(backup), { warn: warnOnce }));
   await (await openRestored(command, backup, dataDir)).close();
-  console.log(`Restored into ${dataDir}. Start one replica on it, and the others on empty directories.`);
+  console.log(
+    `Restored into ${dataDir}. Start one replica with that data directory, and the others on empty directories.`,
+  );
 }
 
 /** Resolves when the database is ready. Its statements have no time limit. */

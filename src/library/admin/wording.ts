@@ -13,7 +13,7 @@ export function memberLabel({ id, name }: MemberName): string {
 
 export function healthText({ leader, toleratedFailures }: Overview): string {
   if (leader === 0)
-    return "No leader is known, so calls fail: start the members that are down, or check the network.";
+    return "No leader is known, so calls fail: start the members that are down, or check the network and this replica's log.";
   if (toleratedFailures === 0) return "The cluster cannot survive a further failure.";
   return `The cluster can survive ${toleratedFailures} more failure${toleratedFailures === 1 ? "" : "s"}.`;
 }

@@ -26,7 +26,8 @@ const EXCLUDED: Readonly<Record<string, string>> = {
   names: "each replica has the option name",
   witness: "the witness is named in discover.witness",
   network: "the replicas use TCP",
-  restore: "a backup is first restored on one replica, with id and members, which the others then join",
+  restore:
+    "a backup is first restored on one replica (with id and members, or for a database with synod sql restore), which the others then join",
 };
 
 /** Throws a `TypeError`. */

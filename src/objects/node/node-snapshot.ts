@@ -14,7 +14,7 @@ export interface SnapshotOptions {
 
 /** A backup of all objects. */
 export interface NodeSnapshot extends StateSnapshot {
-  /** Set if it is not of one instant across all shards: with `local`, and until all nodes run Synod 0.5.0. */
+  /** Set if it is not consistent across all shards: with `local`, and until all nodes run Synod 0.5.0. */
   readonly caveats?: BackupCaveats;
 }
 

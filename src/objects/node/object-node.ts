@@ -48,7 +48,7 @@ export interface ObjectNode<Types extends ObjectTypes>
   /** The leader, current problems and the placement of the shards, if any. */
   status(): NodeStatus;
   /**
-   * All objects as a snapshot file, of one instant across all shards. Write its `pieces` to a file to have a backup for
+   * All objects as a snapshot file, consistent across all shards. Write its `pieces` to a file to have a backup for
    * the option `restore`. Rejects with `Unavailable` if a shard has no majority; `local` then saves what is left.
    */
   snapshot(options?: SnapshotOptions): Promise<NodeSnapshot>;

@@ -30,7 +30,8 @@ function conflictNotes(plan: Plan, table: Table): string[] {
   const notes: string[] = [];
   if (rowsIn(plan, table, "differs") > 0)
     notes.push(
-      `Rows of ${table.name} that differ may be new ones with reused ids. ${flagFor(table)} --overwrite replaces them.`,
+      `Rows of ${table.name} that differ may be new ones with reused ids. ${flagFor(table)} --overwrite replaces them, ` +
+        "which would destroy such new rows. To keep both, insert the old rows yourself under new ids.",
     );
   for (const { place, verdict, cause } of plan.groups)
     if (place === table.name && verdict === "withheld")

@@ -58,7 +58,10 @@ interface PipelineJson {
 
 /** Returns an error if the database has refused the request. Throws if it is unknown what has become of it. */
 export function readAnswer({ status, body }: HttpAnswer): Answer | ShellError {
-  if (status === 401) return new ShellError("the token is wrong: check SYNOD_TOKEN or --token-file");
+  if (status === 401)
+    return new ShellError(
+      "the token is wrong: check SYNOD_TOKEN or --token-file, and that the URL names the SQL port, not the admin port",
+    );
   try {
     if (status === 200) return readPipeline(JSON.parse(body));
     const { message, code } = JSON.parse(body) as Partial<ErrorJson>;
