@@ -66,6 +66,19 @@ for (const end of ["a kill", "its idle timeout"])
       await stream.execute("INSERT INTO t VALUES (1)");
     }));
 
+test("ROLLBACK after a kill succeeds if the rows that it has seen are committed, however many commits follow", () =>
+  onCluster(async (follower, { client, sessions }, cluster) => {
+    const { openWork } = sessions.context;
+    await client.execute(SCHEMA);
+    await insertLate(cluster, follower, 100);
+    const stream = await client.begin();
+    assert.deepEqual((await stream.execute("SELECT * FROM t")).rows, [[1n]]);
+    assert.deepEqual(await client.rows("SELECT * FROM t"), []);
+    await openWork.kill(openWork.list()[0]!.id);
+    for (let row = 2; row < 1100; row += 1) await client.execute(`INSERT INTO t VALUES (${row})`);
+    await stream.execute("ROLLBACK");
+  }));
+
 for (const begin of ["BEGIN", "BEGIN TRANSACTION READONLY"])
   test(`a live query with ${begin} waits until its replica has a majority again`, () =>
     onCluster(async ({ id, client, program }, _leader, cluster) => {

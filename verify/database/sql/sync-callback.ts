@@ -59,7 +59,8 @@ export class SyncCallback {
 
   #noteBlockedRebuild(): void {
     const { turnHolder } = this.#server.context;
-    if (turnHolder instanceof Session && turnHolder.rebuild?.isStep) this.#stage.hasBlockedRebuild = true;
+    if (turnHolder instanceof Session && turnHolder.needsProgram && turnHolder.rebuild?.isStep)
+      this.#stage.hasBlockedRebuild = true;
   }
 
   async #sleepThrough(wait: Wait, timeoutMs: number): Promise<void> {

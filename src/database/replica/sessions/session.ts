@@ -28,6 +28,7 @@ import { errorOf, type Form, failureOf, type Task, type TaskResult } from "../..
 import { plainQuery } from "../../tasks/runner.js";
 import { killedByOperator } from "../../tasks/signals.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
+import { Skipped } from "./attempt.js";
 import type { Context } from "./context.js";
 import type { Killable } from "./open-work.js";
 import type { OriginPolicy } from "./origins.js";
@@ -58,8 +59,11 @@ interface Writing {
 interface Failed {
   readonly kind: "failed";
   readonly error: SqlError;
-  /** Set if the transaction was ended between two statements, until the client gets the error. */
-  readonly unreported?: WorkerAttempt | undefined;
+  /**
+   * Set if the transaction was ended between two statements, until the client gets the error. It is determined at once,
+   * because the replica remembers only recent commits.
+   */
+  readonly isBaseApplied?: Promise<boolean> | undefined;
 }
 
 /** It is `deferred` on a lasting connection between a plain `BEGIN` and the first statement. */
@@ -360,11 +364,11 @@ export class Session implements Killable {
     const first = queries[0]!;
     const kind = kindOf(first.sql);
     if (transaction?.kind === "failed") {
-      const { error, unreported } = transaction;
+      const { error, isBaseApplied } = transaction;
       this.#transaction = endsTransaction(kind) ? null : { kind: "failed", error };
       if (kind !== "rollback") throw error;
       // Rule 8: a client that has seen no error may act on the rows that it has read.
-      await unreported?.confirmBase();
+      if (isBaseApplied !== undefined && !(await isBaseApplied)) throw new Skipped();
       return null;
     }
     if (kind === "begin" || kind === "beginReadOnly") {
@@ -598,8 +602,9 @@ export class Session implements Killable {
   /** Ends the transaction without a commit. With an `error`, statements get that until the client ends it too. */
   #abort(error: SqlError | null): void {
     const transaction = this.#transaction;
-    const unreported = transaction?.kind === "writing" && !this.#isRunning ? transaction.attempt : undefined;
-    this.#transaction = error === null ? null : { kind: "failed", error, unreported };
+    const isUnnoticed = error !== null && transaction?.kind === "writing" && !this.#isRunning;
+    const isBaseApplied = isUnnoticed ? this.#context.chain.confirm(transaction.attempt.ahead) : undefined;
+    this.#transaction = error === null ? null : { kind: "failed", error, isBaseApplied };
     this.#context.replica.clock.cancel(this.#idleTimer);
     if (transaction?.kind === "readOnly") this.#context.pages.release(transaction.snapshot);
     if (transaction?.kind !== "writing") return;
