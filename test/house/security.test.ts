@@ -115,7 +115,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "They are not encrypted": [model("a backup shows keys")],
   "auth disable and auth enable": [model("a backup shows keys"), logins("a token ends with its user")],
   "Reading an": [inFile("src/library/node/backup/places")("each recipient can read")],
-  "Whoever can read the archive": [ARCHIVE],
+  "Whoever can read the log archive": [ARCHIVE],
   "It also has data": [ARCHIVE],
   "It is encrypted if": [
     ARCHIVE,

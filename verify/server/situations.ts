@@ -101,7 +101,7 @@ export const SITUATIONS = {
     "a stopping leader answers a call",
     "a call outlasts the handover of a stopping leader",
   ],
-  "the archive of the log": ARCHIVE_SITUATIONS,
+  "the log archive": ARCHIVE_SITUATIONS,
   "snapshots between members": ["a member installs a snapshot"],
   "repair of a store": ["a member restarts to rebuild its store"],
   "lasting faults": LASTING_FAULTS,

@@ -93,7 +93,8 @@ export class AdminClient {
     const reason = await lineOf(response);
     if (response.statusCode === 401)
       return new CommandFailed(
-        `the admin token is ${this.#token === undefined ? "missing" : "wrong, or the server has none"}: set SYNOD_ADMIN_TOKEN to the replica's admin token, or pass --admin-token-file. Also check that the URL names the admin port, not the one that database.listen() opens`,
+        `the admin token is ${this.#token === undefined ? "missing" : "wrong, or the server has none"}: set SYNOD_ADMIN_TOKEN to the replica's admin token, or pass --admin-token-file. ` +
+          "Also check that the URL names the admin port",
       );
     return response.headers["content-type"]?.startsWith("text/plain")
       ? new CommandFailed(reason)

@@ -10,6 +10,7 @@ import { rewindTo } from "../../library/node/rewind/rewinding.js";
 import type { Source } from "../../library/node/rewind/source.js";
 import { sourceOf, withBackupAt } from "../../library/node/rewind/source.js";
 import { revisionAt, safeBump } from "../../server/backup/rewound-store.js";
+import { parseInteger } from "../client/go-numbers.js";
 import { integerFlag } from "../client/request-commands.js";
 import { StageLine } from "../client/stage-line.js";
 import { UsageError } from "../failures.js";
@@ -73,7 +74,7 @@ export function rewindCommand(): Command {
 }
 
 function slotOf(text: string): number {
-  if (/^[+-]?\d/.test(text)) return integerFlag("--until-slot")(text);
+  if (!("fault" in parseInteger(text, 0))) return integerFlag("--until-slot")(text);
   throw new UsageError(
     `--until-slot needs a slot number from synod snapshot history, not ${JSON.stringify(text)}`,
   );
