@@ -158,6 +158,41 @@ test("a backup that is restored on one replica while the others keep their data 
   await until(() => all.every((replica) => replica.status().alarms.length === 0));
 });
 
+test("a replica that restores the backup of its running cluster again serves nothing, and admits nobody", async (t) => {
+  const scratch = scratchFolder();
+  const port = await freePorts([0, 1, 2]);
+  const hosts = [0, 1, 2].map((i) => `127.0.0.1:${port + i}`);
+  const open = (folder: string, options: object) =>
+    replicaIn(t, join(scratch, folder), { secret: "the secret of this year", ...options }).replica;
+  const start = (i: number, folder = `${i}`) =>
+    open(folder, { discover: { hosts, size: 3 }, address: hosts[i], name: `n${i}` });
+  const alone = { id: 1, members: { 1: hosts[0] }, names: { 1: "n0" } };
+  const restore = join(scratch, "backup");
+  const source = open("source", alone);
+  await source.ready();
+  await writeFile(restore, (await source.snapshot()).pieces);
+  await source.close();
+  for (const folder of ["0", "again"]) {
+    const restoring = open(folder, { ...alone, restore });
+    await restoring.ready();
+    await restoring.close();
+  }
+  const cluster = [0, 1, 2].map((i) => start(i));
+  await Promise.all(cluster.map((replica) => replica.ready()));
+  await cluster[0]!.commands.add(5);
+  // Two members of the running cluster would soon stop it, but one does not.
+  for (const replica of cluster.slice(0, 2)) await replica.close();
+
+  const again = start(0, "again");
+  const rivals = /have the same settings, but belong to different clusters/;
+  await assert.rejects(again.commands.add(1), rivals);
+  await assert.rejects(again.queries.total(), rivals);
+  start(1, "empty");
+  await assert.rejects(again.ready({ signal: AbortSignal.timeout(3000) }), rivals);
+  assert.match(again.status().alarms.join(), rivals);
+  assert.equal(again.members().length, 1);
+});
+
 test("copies with the same secret and token become a cluster of their own, beside one whose members list only a seed", async (t) => {
   const scratch = scratchFolder();
   const port = await freePorts([0, 1, 2, 3, 4, 5]);

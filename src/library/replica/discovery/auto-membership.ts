@@ -91,8 +91,8 @@ export class AutoMembership implements MembershipPolicy {
 
   /** If the others have kept their old data, writes would go to two clusters (G10). */
   get refusal(): Words | null {
-    const { rivalAlarm } = this.network;
-    return rivalAlarm !== null && this.#isStillAlone ? rivalAlarm : null;
+    const alarm = this.network.rivalAlarm ?? this.network.twinAlarm;
+    return alarm !== null && this.#isStillAlone ? alarm : null;
   }
 
   get holdsCommands(): boolean {
@@ -108,14 +108,16 @@ export class AutoMembership implements MembershipPolicy {
   }
 
   get alarms(): readonly Words[] {
-    const { rivalAlarm } = this.network;
-    return rivalAlarm === null ? [] : [rivalAlarm];
+    const alarm = this.network.rivalAlarm ?? this.refusal;
+    return alarm === null ? [] : [alarm];
   }
 
   /** The new member asks again and again, so nothing is repeated here. */
   async #admit(entrant: Entrant): Promise<void> {
     const { leader, options, reconciler } = this.#replica();
     if (this.#isAdmitting || leader !== options.id) return;
+    // A new member cannot tell two clusters with the same id apart, and would end the refusal.
+    if (this.#isStillAlone && this.network.twinAlarm !== null) return;
     this.#isAdmitting = true;
     try {
       const answer = await reconciler!.answer({ kind: "enter", entrant });

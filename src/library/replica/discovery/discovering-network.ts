@@ -66,6 +66,8 @@ export class DiscoveringNetwork implements Network {
   #ticks = 0;
   /** The last process that was found with the same settings, in another cluster. */
   #rival: { readonly text: Words; readonly seenAtTick: number } | null = null;
+  /** The last process that was found to run another member, with the id of this cluster. */
+  #member: { readonly text: Words; readonly seenAtTick: number } | null = null;
   /** Why this member takes no part; null unless it has found its original running (G11). */
   copyReason: Words | null = null;
 
@@ -149,6 +151,15 @@ export class DiscoveringNetwork implements Network {
     return rival !== null && this.#ticks < rival.seenAtTick + RIVAL_TICKS && this.#isIncomplete
       ? rival.text
       : null;
+  }
+
+  /**
+   * Only for a member that has never admitted another. A backup that is restored twice gives the same cluster id, so
+   * any other member with that id belongs to the other restore.
+   */
+  get twinAlarm(): Words | null {
+    const member = this.#member;
+    return member !== null && this.#ticks < member.seenAtTick + RIVAL_TICKS ? member.text : null;
   }
 
   get #info(): PeerInfo {
@@ -290,6 +301,8 @@ export class DiscoveringNetwork implements Network {
       this.#slowDown(run);
       return;
     }
+    if (replica !== own.replica && info !== undefined)
+      this.#member = { text: rivalsText(this.#info, info), seenAtTick: this.#ticks };
     // A member that has no link to the original just now would take the copy for it.
     if (this.#mayBeCopy && replica !== own.replica) return;
     // After a restart, the old link ends soon.
