@@ -518,6 +518,11 @@ export class Replica<C, R, Q, A> {
     return this.#running?.genesis.members.map(({ diskId }) => diskId) ?? null;
   }
 
+  /** Whether a later member has shown this cluster's genesis before the roster here had any such member. */
+  get hasGrown(): boolean {
+    return this.#running?.hasGrown ?? false;
+  }
+
   /** Whether its cluster has started from no backup or file; false until it takes part. */
   get hasBegunEmpty(): boolean {
     return this.#running !== null && !isRestoredToken(this.#running.genesis.token);

@@ -4,7 +4,7 @@
 import { every, inTime, sleep } from "../../../base/wait.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
-import { REPLICA, Sentence, say, type Words } from "../../faults/sentence.js";
+import { REPLICA, Sentence, say, type Words, worded } from "../../faults/sentence.js";
 import { isBusy } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { Absences } from "../members/absences.js";
@@ -31,6 +31,7 @@ const OUTGROWN_MS = 600_000;
 type Owner = LocalReplica & {
   readonly options: ReplicaConfig;
   readonly firstDiskIds: readonly string[] | null;
+  readonly hasGrown: boolean;
   readonly reconciler: Pick<MembershipReconciler, "answer" | "reconcile" | "view"> | null;
   followPolicy(): void;
 };
@@ -84,9 +85,9 @@ export class AutoMembership implements MembershipPolicy {
 
   /** As after a restore: the cluster is to have several members, but has never had a second one. */
   get #isStillAlone(): boolean {
-    const { roster, firstDiskIds, options } = this.#replica();
+    const { roster, firstDiskIds, hasGrown, options } = this.#replica();
     const isOnlyFounder = firstDiskIds?.length === 1 && firstDiskIds[0] === this.#own?.diskId;
-    return this.size > 1 && isOnlyFounder && roster?.nextId === options.id + 1;
+    return this.size > 1 && isOnlyFounder && !hasGrown && roster?.nextId === options.id + 1;
   }
 
   /** If the others have kept their old data, writes would go to two clusters (G10). */
@@ -115,9 +116,13 @@ export class AutoMembership implements MembershipPolicy {
   /** The new member asks again and again, so nothing is repeated here. */
   async #admit(entrant: Entrant): Promise<void> {
     const { leader, options, reconciler } = this.#replica();
-    if (this.#isAdmitting || leader !== options.id) return;
+    if (this.#isAdmitting || leader !== options.id || this.holdsCommands) return;
     // A new member cannot tell two clusters with the same id apart, and would end the refusal.
-    if (this.#isStillAlone && this.network.twinAlarm !== null) return;
+    const { twinAlarm } = this.network;
+    if (twinAlarm !== null && this.#isStillAlone) {
+      this.#refused = { diskId: entrant.diskId, text: worded(twinAlarm) };
+      return;
+    }
     this.#isAdmitting = true;
     try {
       const answer = await reconciler!.answer({ kind: "enter", entrant });

@@ -546,6 +546,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return forks.exist && (this.leader === 0 || forks.has(this.leader)) ? forks.alarm : null;
   }
 
+  get hasGrown(): boolean {
+    return this.#joined.peers.hasGrown;
+  }
+
   /** Call this when the `refusal` or `holdsCommands` of the policy may have changed. */
   followPolicy(): void {
     const { fenceReason } = this;

@@ -285,6 +285,10 @@ export class Peers implements NetworkHandlers {
     return this.#rivals.caller(to);
   }
 
+  get hasGrown(): boolean {
+    return this.#rivals.hasGrown;
+  }
+
   onHello(hello: Hello): void {
     if (!this.#isStopped) this.#rivals.onHello(hello);
   }

@@ -49,6 +49,10 @@ export class Rivals {
     this.#youngUntil = options.bootstrap.genesis === null ? Number.POSITIVE_INFINITY : 0;
   }
 
+  get hasGrown(): boolean {
+    return this.#hasGrown;
+  }
+
   /** Call this when the cluster is formed. */
   formed(): void {
     this.#youngUntil = Math.min(this.#youngUntil, this.#options.clock.now() + YOUNG_MS);
