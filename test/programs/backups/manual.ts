@@ -33,7 +33,7 @@ test("the page can be followed to the end, and no log has a credential", { timeo
 });
 
 test("a mistake is undone from an encrypted archive in the store", { timeout: 400_000 }, (t) =>
-  followUndo(t, "## Recover deleted keys in the etcd server", process.env, (commands) =>
+  followUndo(t, "## The etcd server: recover deleted keys", process.env, (commands) =>
     commands
       .replace("place=backups", "place=s3://backups/undo/; age-keygen -o key")
       .replace("--backup-dir", () => "--backup-recipient $(age-keygen -y key) --backup-dir")
