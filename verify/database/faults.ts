@@ -60,7 +60,7 @@ export class Faults {
   some(): Promise<unknown> {
     const dice = this.#dice;
     const { ids, leader } = this.#world;
-    const id = dice.chance(0.3) ? leader || ids[0]! : dice.pick(ids);
+    const id = dice.decide("aimsAtLeader", 0.3) ? leader || ids[0]! : dice.pick(ids);
     const faults = {
       crash: () => this.#crash(id),
       blackout: () => Promise.all(ids.map((each) => this.#crash(each))),

@@ -21,6 +21,8 @@ export const PAGE_SCENARIOS: Scenarios = {
 
 export const SQL_SCENARIOS: Scenarios = {
   ...OF_BOTH,
+  // Few seeds of a campaign have this scenario, and one of them must remove the leader.
+  "changing-members": { fault: ["replace", "resize"], aimsAtLeader: true },
   "commits-in-flight": {
     hasSmallStatements: true,
     delaysCommits: true,
