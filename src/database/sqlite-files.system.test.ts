@@ -160,7 +160,10 @@ test("a file that the engine cannot use is refused with the way out, and another
   for (const [restore, message] of [
     [fileWith("CREATE VIRTUAL TABLE posts USING fts4(body)"), /table posts .*fts5 replaces/],
     [fileWith(`PRAGMA encoding = 'UTF-16le'; ${ROWS}`), /UTF-16: convert/],
-    [fileWith(`${ROWS}; ${trigger("generate_series(1, 3)")}`), /table t .*generate_series.*trigger, in the original file$/],
+    [
+      fileWith(`${ROWS}; ${trigger("generate_series(1, 3)")}`),
+      /table t .*generate_series.*trigger, in the original file$/,
+    ],
     [fileWith('CREATE VIEW v AS SELECT * FROM "Own Rows" (1)'), /view v .*Own Rows/],
     [fileWith("CREATE VIEW v AS SELECT * FROM generate_series WHERE start = 1"), /generate_series/],
     [fileWith(`${ROWS}; ${trigger("(SELECT lower('I', 'tr_TR'))")}`), /lacks .*lower/],
