@@ -48,6 +48,7 @@ import {
   TOKEN,
 } from "./released-members.js";
 import { openNotes } from "./released-notes.js";
+import { openOrders } from "./released-orders.js";
 import { openPages } from "./released-pages.js";
 import { openShop } from "./released-shop.js";
 import { NODE_IDS, openWallets, WALLET_CLUSTERS, WALLET_KEYS } from "./released-wallets.js";
@@ -381,6 +382,20 @@ async function recordMail(scratch: string, name: string, shards: number): Promis
   await fixed.close();
 }
 
+/** An effect that has acted on a refusal, and an alarm that is set aside. In the backup it has timed out once. */
+async function recordOrders(scratch: string): Promise<void> {
+  const dataDir = join(scratch, "orders");
+  const { node, order, faults } = await openOrders({ dataDir, hasBugs: true });
+  await order.get("declined").commands.place();
+  await until(() => faults.some((text) => text.includes("the card is declined")));
+  await order.get("slow").commands.planReport();
+  await until(() => faults.some((text) => text.includes("the alarm report")));
+  await writeFile(join(RELEASED, "orders.backup"), (await node.snapshot()).pieces);
+  await until(() => faults.some((text) => text.includes("set aside")));
+  await node.close();
+  packDirectory(dataDir, join(RELEASED, "orders"));
+}
+
 async function fillDatabase(client: TestClient): Promise<void> {
   await client.script(`
     CREATE TABLE shelves (id INTEGER PRIMARY KEY, name TEXT UNIQUE);
@@ -427,7 +442,7 @@ async function recordDatabase(scratch: string): Promise<void> {
   packDirectory(dataDir, join(RELEASED, "database"));
 }
 
-/** `openDatabase`, with a transaction in pieces: running, stopped, its backup and its log archive. */
+/** `openDatabase`, with a transaction in pieces and vectors: running, stopped, its backup and its log archive. */
 async function recordPages(scratch: string): Promise<void> {
   const folder = join(scratch, "pages");
   const dataDir = join(folder, "data");
@@ -443,6 +458,10 @@ async function recordPages(scratch: string): Promise<void> {
   await fillDatabase(client);
   await client.execute("CREATE TABLE files (body)");
   await client.execute("INSERT INTO files VALUES (printf('%.*c', 2500000, 'x') || 'the end')");
+  await client.script(`
+    CREATE TABLE places (id INTEGER PRIMARY KEY, at F32_BLOB(2) CHECK (vector_distance_l2(at, '[0, 0]') < 100));
+    CREATE INDEX nearest ON places (vector_distance_l2(at, '[0, 0]'));
+    INSERT INTO places (at) VALUES (vector32('[3, 4]')), (vector32('[0.5, -1]'))`);
   await client.execute("CREATE TABLE farewell (word)");
   await client.execute("INSERT INTO farewell VALUES ('bye')");
   cpSync(dataDir, join(folder, "running"), { recursive: true });
@@ -523,6 +542,7 @@ await recordShop(scratch);
 await recordNotes(scratch);
 for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) await recordWallets(scratch, name, shards);
 for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) await recordMail(scratch, name, shards);
+await recordOrders(scratch);
 await recordDatabase(scratch);
 await recordPages(scratch);
 await recordJobs(scratch);

@@ -13,6 +13,7 @@ import { until } from "../support/until.js";
 import { unpackDirectory } from "./packed-directory.js";
 import { MAIL_CLUSTERS, openMail } from "./released-mail.js";
 import { type Expected, released } from "./released-members.js";
+import { openOrders } from "./released-orders.js";
 import { NODE_IDS, openWallets, WALLET_CLUSTERS, WALLET_KEYS, walletType } from "./released-wallets.js";
 
 function removeDatabases(folder: string): void {
@@ -46,7 +47,7 @@ test("the calls that 0.4.0 has logged are not saved offline without the program"
   await assert.rejects(saveStopped(join(folder, "backup"), saving), ProgramNeeded);
 });
 
-for (const version of ["0.4.0", "0.5.0", "0.6.0"]) {
+for (const version of ["0.4.0", "0.5.0", "0.6.0", "0.7.0"]) {
   for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) {
     for (const source of ["databases", "logs", "backup", "directories, saved offline"]) {
       test(`objects of ${version} in ${shards} shards keep all that they had: from the ${source}`, async (t) => {
@@ -81,7 +82,7 @@ for (const version of ["0.4.0", "0.5.0", "0.6.0"]) {
   }
 }
 
-for (const version of ["0.5.0", "0.6.0"]) {
+for (const version of ["0.5.0", "0.6.0", "0.7.0"]) {
   for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) {
     for (const source of ["databases", "logs", "backup"]) {
       test(`packed objects of ${version} in ${shards} shards get their waiting messages: from the ${source}`, async (t) => {
@@ -100,5 +101,27 @@ for (const version of ["0.5.0", "0.6.0"]) {
         assert.doesNotMatch(cluster.faults.join("\n"), /differ/);
       });
     }
+  }
+}
+
+for (const version of ["0.7.0"]) {
+  for (const source of ["database", "log", "backup"]) {
+    test(`objects of ${version} keep a final refusal, and retry an alarm that timed out: from the ${source}`, async (t) => {
+      const dataDir = scratchFolder();
+      const recorded = join(released(version), "orders");
+      const restore = source === "backup" ? `${recorded}.backup` : undefined;
+      if (restore === undefined) unpackDirectory(recorded, dataDir);
+      if (source === "log") removeDatabases(dataDir);
+      const { node, order } = await openOrders({ dataDir, restore, hasBugs: false });
+      t.after(() => node.close());
+      await until(async () => (await order.get("declined").queries.steps()).includes("settled"));
+      assert.deepEqual(await order.get("declined").queries.steps(), ["canceled", "settled"]);
+      if (source !== "backup") {
+        const { value: alarm } = await node.pending({ kind: "alarm" })[Symbol.asyncIterator]().next();
+        assert.equal(alarm.isSetAside, true);
+        await node.retry(alarm);
+      }
+      await until(async () => (await order.get("slow").queries.steps()).includes("reported"));
+    });
   }
 }

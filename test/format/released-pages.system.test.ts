@@ -28,7 +28,7 @@ const SOURCES = {
   },
 };
 
-for (const version of ["0.6.0"]) {
+for (const version of ["0.6.0", "0.7.0"]) {
   for (const [source, optionsFor] of Object.entries(SOURCES)) {
     test(`openDatabase of ${version} keeps its schema and rows: from the ${source}`, async (t) => {
       const folder = scratchFolder();
@@ -39,6 +39,10 @@ for (const version of ["0.6.0"]) {
       const { state } = JSON.parse(readFileSync(`${recorded}.json`, "utf8")) as Expected;
       assert.deepEqual(await content(), state);
       assert.equal((await client.execute("INSERT INTO things (shelf) VALUES (1)")).rowid, 14n);
+      if (version !== "0.6.0") {
+        const nearest = "SELECT vector_extract(at) FROM places ORDER BY vector_distance_l2(at, '[0, 0]')";
+        assert.deepEqual(await client.rows(nearest), [["[0.5,-1]"], ["[3,4]"]]);
+      }
       assert.deepEqual(await client.rows("PRAGMA integrity_check"), [["ok"]]);
     });
   }
