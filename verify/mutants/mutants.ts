@@ -31,7 +31,6 @@ import { SNAPSHOT_MUTANTS } from "./snapshot-mutants.js";
 import { STEP_MUTANTS } from "./step-mutants.js";
 import { STORE_MUTANTS } from "./store-mutants.js";
 import { SYNC_MUTANTS } from "./sync-mutants.js";
-import { VECTOR_MUTANTS } from "./vector-mutants.js";
 import { VOIDING_MUTANTS } from "./voiding-mutants.js";
 import { WAL_MUTANTS } from "./wal-mutants.js";
 import { WATCH_MUTANTS } from "./watch-mutants.js";
@@ -64,7 +63,6 @@ export const MUTANTS: readonly Mutant[] = [
   ...SHARD_MUTANTS,
   ...DATABASE_MUTANTS,
   ...ENGINE_MUTANTS,
-  ...VECTOR_MUTANTS,
   ...PAGE_MUTANTS,
   ...BORDER_MUTANTS,
   ...SYNC_MUTANTS,

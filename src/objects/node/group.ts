@@ -1,5 +1,6 @@
 // One Paxos group of objects, as its member sees it: the parts that take commands to its log, and its reads.
 
+import { PREVIOUS_VERSION, RELEASES } from "../../base/protocol-versions.js";
 import { isBusy, Unavailable } from "../../library/for-products/errors.js";
 import { type ReadOptions, WitnessMachine, waitUntil } from "../../library/for-products/replicas.js";
 import { type Entries, isInForce, withoutType } from "../machine/catalog.js";
@@ -30,7 +31,7 @@ export function notInForce(type: string, command: string, cause: unknown): Unava
 /** The error while a group takes no commands (V8). `why` is what its replica explains, if anything. */
 export function releasesUnknown(why = ""): Unavailable {
   return new Unavailable(
-    `not all nodes are known to run Synod 0.6.0 or later${why || ": the alarms in status() name those that are missing"}`,
+    `not all nodes are known to run Synod ${RELEASES.get(PREVIOUS_VERSION)} or later${why || ": the alarms in status() name those that are missing"}`,
   );
 }
 
