@@ -56,7 +56,11 @@ export class SqlCluster {
   }
 
   setTokens(...lines: string[]): void {
-    this.#project.write("tokens", lines.map((line) => `${line}\n`).join(""));
+    this.writeTokenFile(lines.map((line) => `${line}\n`).join(""));
+  }
+
+  writeTokenFile(text: string): void {
+    this.#project.write("tokens", text);
   }
 
   /** Only while a transaction has the write lock, and all replicas run. */

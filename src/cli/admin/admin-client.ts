@@ -1,9 +1,11 @@
 // The requests of `synod admin`. Every failure becomes a `CommandFailed`.
+
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
 import { messageOf } from "../../base/thrown.js";
 import { NotSent, sendRequest } from "../../library/node/network/http-request.js";
+import { asUtf8 } from "../../transport/tls/as-utf8.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { printableLine } from "../sql/printable.js";
 import { tokensIn } from "../sql/token.js";
@@ -32,7 +34,7 @@ export class AdminClient {
     this.#token = (
       tokensIn(adminTokenFile, "SYNOD_ADMIN_TOKEN")[0] ?? tokensIn(undefined, "SYNOD_TOKEN")[0]
     )?.token;
-    this.#ca = cacert === undefined ? undefined : readFileSync(cacert);
+    this.#ca = cacert === undefined ? undefined : asUtf8(readFileSync(cacert));
   }
 
   /** `field` tells the answer from that of some other server. */

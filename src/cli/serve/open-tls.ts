@@ -1,7 +1,9 @@
 // Opens the certificates of a plan: files, which can be replaced while the member runs, or generated ones.
+
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import type { ClientTls } from "../../server/etcd/listener/client-tls.js";
+import { asUtf8 } from "../../transport/tls/as-utf8.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { Credentials } from "../../transport/tls/credentials.js";
 import { openPeerCredentials } from "../../transport/tls/peer-credentials.js";
@@ -36,22 +38,41 @@ export async function checkCertificates(plan: TlsPlan): Promise<void> {
 export async function openTls({ clients, peers }: TlsPlan, logger: TlsLogger): Promise<OpenTls> {
   return {
     clients: clients === null ? undefined : await orFail(openClients(clients, logger)),
-    peers: peers === null ? undefined : await peerTlsOf(peers),
+    peers: peers === null ? undefined : await peerTlsOf(peers, logger),
   };
 }
 
-async function peerTlsOf({ own, ...rest }: PeerTlsPlan): Promise<PeerTls> {
+async function peerTlsOf({ own, ...rest }: PeerTlsPlan, logger: TlsLogger): Promise<PeerTls> {
   const isSecret = own !== "auto" && "secret" in own;
-  return { ...rest, ...(isSecret ? await tlsFromSecrets(await secretsIn(own)) : await pairOf(own)) };
+  return { ...rest, ...(isSecret ? await tlsFromSecrets(await secretsIn(own, logger)) : await pairOf(own)) };
 }
 
-async function secretsIn({ secret: { text, source }, isFile }: SharedSecret): Promise<string[]> {
-  const all = !isFile
-    ? text
-    : await readFile(text, "utf8").catch((error: Error) => {
-        throw new CommandFailed(`${source}: cannot read the file: ${error.message}`);
-      });
-  const secrets = all.split("\n").flatMap((line) => line.trim() || []);
+function linesOf(text: string): string[] {
+  return text.split("\n").flatMap((line) => line.trim() || []);
+}
+
+async function secretsInFile(
+  { text: path, source }: SharedSecret["secret"],
+  logger: TlsLogger,
+): Promise<string[]> {
+  const bytes = await readFile(path).catch((error: Error) => {
+    throw new CommandFailed(`${source}: cannot read the file: ${error.message}`);
+  });
+  const undecoded = linesOf(bytes.toString());
+  const decoded = linesOf(asUtf8(bytes).toString());
+  // Releases before 0.8.0 took some files in UTF-16 as they are, and another reading would cut their members off.
+  if (secretsRefusal(undecoded) !== null) return decoded;
+  if (undecoded[0] !== decoded[0])
+    logger.warn(
+      {},
+      `${source}: the file is UTF-16, and its secret matches only that of an exact copy: give every member the same file, or save it as UTF-8 on all of them`,
+    );
+  return undecoded;
+}
+
+async function secretsIn({ secret, isFile }: SharedSecret, logger: TlsLogger): Promise<string[]> {
+  const { text, source } = secret;
+  const secrets = isFile ? await secretsInFile(secret, logger) : linesOf(text);
   const refusal = secretsRefusal(secrets);
   if (refusal !== null) throw new CommandFailed(`${source}: the secret ${refusal}`);
   return secrets;

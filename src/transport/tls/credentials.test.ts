@@ -38,6 +38,14 @@ async function refuses(cases: readonly Case[]): Promise<void> {
   }
 }
 
+test("files that PowerShell has saved in UTF-16 can be used", async (t) => {
+  const folder = await CertificateFolder.make(t);
+  const { cert, key } = await folder.issue();
+  const save = (name: string, pem: string): string =>
+    folder.write(name, Buffer.from(`\ufeff${pem.replaceAll("\n", "\r\n")}`, "utf16le"));
+  await open({ cert: save("cert", cert), key: save("key", key), ca: save("ca", folder.ca.cert) });
+});
+
 test("the error for an unusable certificate names it, the reason and the way out", async (t) => {
   const folder = await CertificateFolder.make(t);
   const good = await folder.issueFiles("good");

@@ -1,5 +1,7 @@
 // Reads certificates, keys and lists from files, which may change while the process runs, or from text.
+
 import { readFileSync, statSync } from "node:fs";
+import { asUtf8 } from "./as-utf8.js";
 import { CertificateError } from "./certificate-error.js";
 import type { PemSource } from "./peer-tls.js";
 
@@ -17,9 +19,9 @@ export function nameOf(what: string, source: PemSource): string {
 /** Throws a `CertificateError`. */
 export function readSource(what: string, source: PemSource): Buffer {
   const path = pathOf(source);
-  if (path === null) return Buffer.from(source);
+  if (path === null) return asUtf8(Buffer.from(source));
   try {
-    return readFileSync(path);
+    return asUtf8(readFileSync(path));
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException;
     throw new CertificateError(`${nameOf(what, source)} cannot be read (${code}): ${wayOut(code)}`, {

@@ -104,8 +104,10 @@ test("no call fails in a rolling restart or a change of the token, and no write 
   }
   const alarms = async () =>
     (await overviewAt(cluster.urls[0]!)).members.flatMap(({ report }) => report?.alarms).join();
+  cluster.writeTokenFile(token.slice(0, -1));
+  await until(async () => (await alarms()).includes("cut off"), undefined, { everyMs: 200 });
   cluster.setTokens();
-  await until(async () => (await alarms()).includes("token file"), undefined, { everyMs: 200 });
+  await until(async () => (await alarms()).includes("must have a token"), undefined, { everyMs: 200 });
   cluster.setTokens(token, `${NEW_TOKEN} as-is # the new one`);
   await untilAllAnswer(200, NEW_TOKEN);
   token = NEW_TOKEN;

@@ -53,6 +53,7 @@ export async function runServer(settings: AllSettings): Promise<void> {
 
 interface GivenTokens extends Tokens {
   readonly clientFile: string | undefined;
+  readonly clientText: string;
 }
 
 function readTokens(settings: AllSettings): GivenTokens {
@@ -61,7 +62,8 @@ function readTokens(settings: AllSettings): GivenTokens {
   if (given.some(({ isReadOnly }) => isReadOnly))
     throw new UsageError("an admin token cannot be read-only: list read-only tokens with the client tokens");
   const admins = given.map(({ token }) => token);
-  return { clientFile, admins, clients: apartFrom(admins, clientTokens(clientFile)) };
+  const { tokens, text } = clientTokens(clientFile);
+  return { clientFile, clientText: text, admins, clients: apartFrom(admins, tokens) };
 }
 
 function apartFrom(admins: readonly string[], clients: PortToken[]): PortToken[] {
@@ -72,7 +74,7 @@ function apartFrom(admins: readonly string[], clients: PortToken[]): PortToken[]
 }
 
 function followTokens(
-  { clientFile: path, clients, admins }: GivenTokens,
+  { clientFile: path, clientText, admins }: GivenTokens,
   port: Port,
   { setAlarm }: ServedDatabase,
   logger: Logger,
@@ -81,7 +83,7 @@ function followTokens(
   if (path === undefined || statSync(path, { throwIfNoEntry: false })?.isFile() === false) return;
   void followTokenFile({
     path,
-    tokens: clients,
+    text: clientText,
     parse: (text) => apartFrom(admins, parseTokens(text, path)),
     async onChange(tokens) {
       await port.setTokens(tokens);

@@ -5,6 +5,7 @@ import { constants } from "node:os";
 import { addAbortSignal } from "node:stream";
 import type { Command } from "commander";
 import { withTemporaryFile } from "../../../library/node/backup/local-files.js";
+import { asUtf8 } from "../../../transport/tls/as-utf8.js";
 import { CommandFailed, UsageError } from "../../failures.js";
 import { isDataDirectory } from "../../snapshot/backup-source.js";
 import { printableLine } from "../printable.js";
@@ -89,7 +90,9 @@ export async function withReplica(
     );
   const token = readToken(givenSettings(command).get("token-file")?.text);
   const { cacert } = command.optsWithGlobals<Flags>();
-  const connection = new Connection(httpTransport(url, token, cacert ? readFileSync(cacert) : undefined));
+  const connection = new Connection(
+    httpTransport(url, token, cacert ? asUtf8(readFileSync(cacert)) : undefined),
+  );
   // With a wrong URL or token, no statement is in doubt, and nobody types one in vain.
   const { error } = await connection.run([], stop);
   if (error !== null) throw error;

@@ -1,8 +1,10 @@
 // Encrypts and decrypts backups in the format of age. Its library is large, so this file is loaded only when needed.
+
 import { readFile } from "node:fs/promises";
 import { ReadableStream } from "node:stream/web";
 import { Decrypter, Encrypter } from "age-encryption";
 import { isForeseen, messageOf } from "../../../base/thrown.js";
+import { asUtf8 } from "../../../transport/tls/as-utf8.js";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
 
 type Chunks = AsyncIterable<Uint8Array>;
@@ -32,7 +34,7 @@ export async function* decrypted(chunks: Chunks, identity: string, name: string)
 async function decrypterOf(identity: string): Promise<Decrypter> {
   if (/AGE-SECRET-KEY-\w[\w-]{50}/.test(identity))
     throw new BadBackup("the identity is a secret key: put it into a file, and give the path of that");
-  const text = await readFile(identity, "utf8");
+  const text = asUtf8(await readFile(identity)).toString();
   if (/^(age-encryption\.org\/|\s*-----BEGIN AGE )/.test(text))
     throw new BadBackup(`${identity} is encrypted itself: decrypt it with age first`);
   const keys = text.match(/^AGE-SECRET-KEY-\S+/gm);

@@ -22,9 +22,13 @@ async function saved(recipients = RECIPIENTS): Promise<string> {
   return (await saveAt(join(scratchFolder(), "backup"), saving)).place;
 }
 
-async function opened(place: string, keys: string): Promise<{ file: string; content: Buffer }> {
+async function opened(
+  place: string,
+  keys: string,
+  encoding: BufferEncoding = "utf8",
+): Promise<{ file: string; content: Buffer }> {
   const path = `${place}.key`;
-  await writeFile(path, `# a comment\n${keys}\n`);
+  await writeFile(path, `\ufeff# a comment\n${keys}\n`, encoding);
   return withPlainFile(place, { path, option: "", warn: assert.fail }, async (file) => ({
     file,
     content: await readFile(file),
@@ -41,6 +45,7 @@ test("each recipient can read an encrypted backup, and nobody else", async () =>
     assert.ok(!existsSync(file));
   }
   assert.ok((await opened(await saved([HYBRID]), HYBRID_KEY)).content.equals(CONTENT));
+  assert.ok((await opened(place, KEYS[0], "utf16le")).content.equals(CONTENT));
   await assert.rejects(opened(place, stranger), /was not encrypted for a key in/);
   await assert.rejects(opened(place, RECIPIENTS[0]!), /has no secret key/);
   await assert.rejects(

@@ -6,6 +6,7 @@ import { createServer as createSecureServer } from "node:https";
 import type { Socket } from "node:net";
 import { messageOf } from "../../../base/thrown.js";
 import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
+import { asUtf8 } from "../../../transport/tls/as-utf8.js";
 
 /** How long requests that are running may take once the server is closed. */
 const CLOSE_MS = 1000;
@@ -14,9 +15,8 @@ type Pem = string | Uint8Array;
 
 /** A text without PEM's marker is the path of a file. */
 export function pemOf(source: Pem): Buffer {
-  return typeof source !== "string" || source.includes("-----BEGIN")
-    ? Buffer.from(source)
-    : readFileSync(source);
+  const isPath = typeof source === "string" && !source.includes("-----BEGIN");
+  return asUtf8(isPath ? readFileSync(source) : Buffer.from(source));
 }
 
 /** `who` is the function or the option that was given `tls`, for the `TypeError`. */

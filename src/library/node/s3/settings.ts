@@ -1,7 +1,9 @@
 // The settings that tools for AWS have in common: a variable, or else the profile in the files of ~/.aws. Rule: they
 // lead where they lead the AWS CLI, or are refused.
+
 import { readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { asUtf8 } from "../../../transport/tls/as-utf8.js";
 import { fileSentence } from "../directory/file-errors.js";
 import { sectionNamed, sectionsOf, type Values } from "./aws-files.js";
 import { StoreError } from "./store-error.js";
@@ -96,10 +98,11 @@ function refuseMisplacedEndpoint({ profile, endpoint, isOn }: AwsSettings): void
   );
 }
 
-export function readNamedFile(variable: string, path: string): Promise<string> {
-  return readFile(path, "utf8").catch((error: NodeJS.ErrnoException) => {
+export async function readNamedFile(variable: string, path: string): Promise<string> {
+  const bytes = await readFile(path).catch((error: NodeJS.ErrnoException) => {
     throw new StoreError(`cannot read ${variable}: ${fileSentence(error, path)}`, error.code);
   });
+  return asUtf8(bytes).toString();
 }
 
 async function sharedFile(env: Values, variable: string, name: string): Promise<Sections> {

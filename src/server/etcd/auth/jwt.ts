@@ -1,7 +1,9 @@
 // JSON Web Tokens with etcd's claims, signed with a key from the operator. Loaded only if they are used.
+
 import { createPrivateKey, createPublicKey, type KeyObject } from "node:crypto";
 import { decodeJwt, errors, jwtVerify, SignJWT } from "jose";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
+import { asUtf8 } from "../../../transport/tls/as-utf8.js";
 import type { TokenFormat } from "./tokens.js";
 
 export interface JwtKeys {
@@ -18,8 +20,8 @@ export async function jwtKeysOf(method: string, privateKey?: Buffer, publicKey?:
     if (!privateKey?.length) throw new Error(`${method} needs priv-key, a file with the secret`);
     return { method, signing: privateKey, verifying: privateKey };
   }
-  const signing = privateKey === undefined ? null : createPrivateKey(privateKey);
-  const verifying = createPublicKey(publicKey ?? signing!);
+  const signing = privateKey === undefined ? null : createPrivateKey(asUtf8(privateKey));
+  const verifying = createPublicKey(publicKey === undefined ? signing! : asUtf8(publicKey));
   if (signing !== null && !createPublicKey(signing).equals(verifying)) {
     throw new Error("pub-key does not belong to priv-key");
   }
