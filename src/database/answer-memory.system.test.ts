@@ -5,6 +5,9 @@ import { test } from "node:test";
 import { freePort } from "../../test/support/free-port.js";
 import { mockTimers } from "../../test/support/mock-timers.js";
 import { until } from "../../test/support/until.js";
+import { RequestMemory } from "../sql/api/request-memory.js";
+import { TestClient } from "../sql/hrana/client-for-tests.js";
+import { HranaService } from "../sql/hrana/service.js";
 import { numbers, onCluster, TIMEOUTS } from "./cluster-for-tests.js";
 import { MemoryBudget } from "./engine/memory-budget.js";
 import { openServedDatabase } from "./open-database.js";
@@ -177,3 +180,32 @@ test("long values count for about the memory that they take", () =>
       assert.ok(counted >= 1 && counted <= factor, `${length} bytes count ${counted} times`);
     }
   }));
+
+test("large writes that wait for the lock stay unread, and its holder can still send a large statement and commit", async (t) => {
+  const database = openServedDatabase({ dataDir: ":memory:", idleTransactionMs: 600_000 });
+  t.after(() => database.close());
+  await database.ready();
+  const authToken = "a".repeat(16);
+  const { url } = await database.listen({ address: `127.0.0.1:${await freePort()}`, authToken });
+  const client = new TestClient(async (path, body) => {
+    const answer = await fetch(url + path, {
+      method: "POST",
+      headers: { authorization: `Bearer ${authToken}` },
+      body,
+    });
+    return { status: answer.status, body: await answer.text() };
+  });
+  await client.execute("CREATE TABLE t (a)");
+  const asked = t.mock.method(RequestMemory.prototype, "take").mock;
+  const read = t.mock.method(HranaService.prototype, "answer").mock;
+  t.mock.method(MemoryBudget.prototype, "hasPlentyFor", (): boolean => false);
+  const insert = { sql: "INSERT INTO t VALUES (?)", args: ["x".repeat(100_000)] };
+  const holder = await client.begin();
+  const writes = Array.from({ length: 4 }, () => client.execute(insert));
+  await until(() => asked.callCount() === 4 && read.callCount() >= 2);
+  await holder.execute(insert);
+  assert.equal(read.callCount(), 3);
+  await holder.execute("COMMIT");
+  await Promise.all(writes);
+  assert.deepEqual(await client.rows("SELECT count(*) FROM t"), [[5n]]);
+});

@@ -1,4 +1,4 @@
-// What the removal of a token and a drain do to the streams of a port, in virtual time.
+// What the removal of a token and a drain do to the streams of a port, and how tokens share a replica, in virtual time.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
@@ -7,6 +7,7 @@ import { TestClient } from "../sql/hrana/client-for-tests.js";
 import { CONNECTION_PATH } from "../sql/hrana/extensions.js";
 import { post } from "./border-for-tests.js";
 import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
+import { MemoryBudget } from "./engine/memory-budget.js";
 import { encodeValues, NEW_CONNECTION } from "./engine/stream-values.js";
 import { DatabasePortService } from "./replica/serving/port-service.js";
 
@@ -15,15 +16,15 @@ const NEW = { token: "new", isReadOnly: false };
 
 async function portOn({ sessions }: SqlReplica, token = OLD) {
   const port = new Port(
-    (isReadOnly) =>
+    (isReadOnly, fingerprint) =>
       new DatabasePortService(
         sessions,
-        { isReadOnly, isRelayed: false },
-        { maxAnswerBytes: 1000, maxStreams: 10 },
+        { fingerprint, isReadOnly, isRelayed: false },
+        { maxAnswerBytes: 1 << 20, maxStreams: 10 },
       ),
   );
   await port.setTokens([token]);
-  const access = port.accessOf({ headers: { authorization: "Bearer old" } })!;
+  const access = port.accessOf({ headers: { authorization: `Bearer ${token.token}` } })!;
   const service = await access.service;
   const watch = new AbortController();
   access.watches.add(watch);
@@ -123,4 +124,54 @@ test("client rebuild: the guard travels to another replica with the state of its
       await runOn(own, sql);
     await other.client.execute("INSERT INTO t VALUES (1)");
     assert.match(await runOn(other, "DROP TABLE t"), /may have changed since its rows were copied/);
+  }));
+
+test("token workers: one that has taken all readers leaves some to each other, and does not get these", () =>
+  onCluster(async ({ sessions }, _leader, cluster) => {
+    const { threads } = sessions.context;
+    const owners: string[] = [];
+    const gone = { isGone: false };
+    const take = (owner: string) =>
+      threads.takeReader(gone, owner).then((thread) => {
+        owners.push(owner);
+        return thread;
+      });
+    const reports = Promise.allSettled(Array.from({ length: 12 }, () => take("analyst")));
+    await cluster.sleep(3000);
+    assert.equal(owners.length, 8);
+    for (const thread of await Promise.all([take("shop"), take("")])) threads.release(thread);
+    await cluster.sleep(1000);
+    assert.deepEqual(owners.slice(8), ["shop", ""]);
+    gone.isGone = true;
+    await reports;
+  }));
+
+test("token memory: one whose answers fill the budget waits, and another token and the program go on", () => {
+  const memory = new MemoryBudget(8 << 20);
+  const large = "SELECT randomblob(500000)";
+  return onCluster(
+    async (own) => {
+      const analyst = await portOn(own);
+      const shop = await portOn(own, NEW);
+      const body = JSON.stringify({ requests: [{ type: "execute", stmt: { sql: large } }] });
+      // Nobody reads these answers, and in the end one is refused.
+      while ((await analyst.service.answer("POST", "/v3/pipeline", body, undefined, true)).large);
+      const refused = assert.rejects(analyst.client.rows(large), { code: "SQLITE_BUSY" });
+      for (const client of [shop.client, own.client]) await client.rows(large);
+      await refused;
+    },
+    { memory },
+  );
+});
+
+test("the activity tells tokens apart by their fingerprints", () =>
+  onCluster(async (own) => {
+    for (const token of [{ ...OLD, isReadOnly: true }, NEW]) await (await portOn(own, token)).client.begin();
+    assert.deepEqual(
+      own.sessions.context.openWork.list().map(({ token }) => token),
+      [
+        { fingerprint: "11507a0e", isReadOnly: false },
+        { fingerprint: "cba06b57", isReadOnly: true },
+      ],
+    );
   }));

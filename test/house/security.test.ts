@@ -68,7 +68,9 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   ],
   "read /metrics": [model("without a login, one sees"), EVERY_METHOD],
   "guess passwords": [guesses("wrong guesses take ever longer"), guesses("a client that does not wait")],
-  "use up the port's limits": [inFile("test/server/listener/port.system")("connections above the limit")],
+  "use up the port's limits": [
+    inFile("test/server/listener/port.system")("at the limit, idle connections make room"),
+  ],
   "be accepted as a member": [peers("by another CA"), peers("self-signed"), peers("without TLS")],
   "open connections": [inFile("src/library/node/network/tcp-network-faults")("the number of connections")],
   "use keys outside its roles": [matrix("users may do exactly"), weaknesses("revoked watch")],

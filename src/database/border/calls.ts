@@ -140,7 +140,12 @@ export interface ReplicaCalls extends ControlCalls, SyncCalls {
   closeStream(service: number, baton: string | null): void;
   listen(options: CheckedListenOptions): Promise<{ readonly service: number; readonly url: string }>;
   /** For a port whose sockets are in the program's thread. */
-  openService(limits: ServiceLimits, url: string | undefined, isReadOnly: boolean): number;
+  openService(
+    limits: ServiceLimits,
+    url: string | undefined,
+    isReadOnly: boolean,
+    fingerprint: string,
+  ): number;
   closeService(service: number): Promise<void>;
 
   connect(connection: number, values: StreamValues): void;

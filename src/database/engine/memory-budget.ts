@@ -11,6 +11,9 @@ const SHARE_OF_LARGE = 7 / 8;
 /** The rows of writers may exceed the budget by this much in all, because they cannot wait. */
 const OVERDRAFT_BYTES = 8 << 20;
 
+/** What is guaranteed to reads may take the use up to this multiple of the budget. */
+const GUARANTEE_CEILING = 1.5;
+
 /** What memory is taken for. */
 export type Need = "growth" | "large" | "small" | "writer";
 
@@ -79,7 +82,11 @@ export class MemoryBudget implements AnswerMemory {
   }
 
   get isScarce(): boolean {
-    return this.usedBytes > this.totalBytes / 2;
+    return !this.hasPlentyFor(0);
+  }
+
+  hasPlentyFor(bytes: number): boolean {
+    return this.usedBytes + bytes <= this.totalBytes / 2;
   }
 
   hold(bytes: number): () => void {
@@ -93,6 +100,7 @@ export class MemoryBudget implements AnswerMemory {
       used: this.shared.used,
       own: newCounter(),
       aside: newCounter(),
+      guaranteed: newCounter(),
     });
   }
 
@@ -117,6 +125,7 @@ export interface SharedAccount {
   readonly used: Tally;
   readonly own: Int32Array;
   readonly aside: Int32Array;
+  readonly guaranteed: Int32Array;
 }
 
 /** One worker's part of the budget. The replica sees it too, and gives it back when the worker has ended. */
@@ -136,17 +145,22 @@ export class MemoryAccount {
     return UNIT * Atomics.load(this.shared.aside, 0);
   }
 
+  /** From now on, it may have this much even if others have taken the budget. */
+  guarantee(bytes: number): void {
+    Atomics.store(this.shared.guaranteed, 0, unitsOf(bytes));
+  }
+
   /** `bytes` must be whole KiB. Returns the error for the statement if they are not free. */
   take(bytes: number, need: Need): SqlError | null {
-    const { totalBytes, used, own } = this.shared;
+    const { totalBytes, used, own, guaranteed } = this.shared;
     const limit = limitFor(need, totalBytes);
     if (this.bytes + bytes + (need === "growth" ? this.asideBytes : 0) > limit)
       return tooBig(
         `the response would exceed the ${formatSize(limit)} of memory that this process allows for all responses: ask for fewer rows or shorter values, or give the process more memory`,
       );
     const units = unitsOf(bytes);
-    Atomics.add(own, 0, units);
-    if (UNIT * add(used, units) <= limit) return null;
+    const isGuaranteed = Atomics.add(own, 0, units) + units <= Atomics.load(guaranteed, 0);
+    if (UNIT * add(used, units) <= (isGuaranteed ? GUARANTEE_CEILING * totalBytes : limit)) return null;
     this.giveBack(bytes);
     return busy(MEMORY_IS_TAKEN);
   }

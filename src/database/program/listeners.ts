@@ -78,10 +78,10 @@ export class Listeners {
   async #listenHere(options: CheckedListenOptions): Promise<DatabaseListener> {
     const replica = this.#replica;
     const { maxAnswerBytes, maxStreams, url } = options;
-    const openService = async (isReadOnly: boolean): Promise<RemoteService> =>
+    const openService = async (isReadOnly: boolean, fingerprint: string): Promise<RemoteService> =>
       new RemoteService(
         replica,
-        await replica.port.ask("openService", { maxAnswerBytes, maxStreams }, url, isReadOnly),
+        await replica.port.ask("openService", { maxAnswerBytes, maxStreams }, url, isReadOnly, fingerprint),
       );
     return listenFor(openService, { replica, memory: processBudget() }, options);
   }

@@ -54,6 +54,8 @@ export interface Work {
   readonly id: string;
   /** How its client is connected. */
   readonly origin: string;
+  /** Only for a client of a port, and not before 0.8.0. The fingerprint is the beginning of the token's SHA-256. */
+  readonly token?: { readonly fingerprint: string; readonly isReadOnly: boolean };
   readonly state: "waiting" | "running" | "idle";
   readonly isTransaction: boolean;
   readonly hasLock: boolean;

@@ -1,7 +1,10 @@
 // Serves the admin routes on a port of their own.
+
 import { once } from "node:events";
+import type { RequestListener } from "node:http";
 import { hostPortText } from "../../base/host-port.js";
-import { closerOf, httpServerOf } from "../node/network/http-server.js";
+import { HttpConnections } from "../node/network/http-connections.js";
+import { httpServerOf } from "../node/network/http-server.js";
 import { ListenError } from "../node/network/listen-error.js";
 import { hasToken } from "../node/network/tokens.js";
 import { NodeClock } from "../node/node-clock.js";
@@ -21,14 +24,14 @@ export async function listenForAdmin(
 ): Promise<{ close(): Promise<void> }> {
   const { host, port, authToken, tls } = options;
   const { logger } = administered;
-  const server = httpServerOf("admin", tls, (request, response) => {
+  const onRequest: RequestListener = (request, response) => {
     const caller = hasToken(request, authToken) ? "admin" : "stranger";
     if (answerRoute(administered, caller, request, response)) return;
     if (caller === "stranger") refuse(response, 401, "the admin token is missing or wrong");
     else refuse(response, 404, "this is an admin port, which has no such route, and runs no SQL");
-  });
-  const closeServer = closerOf(server);
-  server.maxConnections = MAX_CONNECTIONS;
+  };
+  const server = httpServerOf("admin", tls);
+  const connections = new HttpConnections(server, onRequest, () => MAX_CONNECTIONS);
   const waitsAgain = waitForPredecessor(new NodeClock(), isClosing, (text) => logger?.info({}, text));
   while (!server.listening) {
     try {
@@ -42,5 +45,5 @@ export async function listenForAdmin(
   }
   server.on("error", (error) => logger?.warn({ error }, "the admin port cannot accept a connection"));
   let closed: Promise<void> | undefined;
-  return { close: () => (closed ??= closeServer()) };
+  return { close: () => (closed ??= connections.close()) };
 }

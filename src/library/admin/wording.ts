@@ -84,11 +84,11 @@ export function workText({ replica, work, omitted }: Activity): string {
 export function workTable({ work }: Activity): TextTable {
   return {
     columns: ["id", "age", "state", "via", "statement"],
-    rows: work.map(({ id, ageMs, state, isTransaction, hasLock, origin, sql }) => [
+    rows: work.map(({ id, ageMs, state, isTransaction, hasLock, origin, token, sql }) => [
       id,
       durationText(ageMs),
       `${state}${isTransaction ? " in transaction" : ""}${hasLock ? ", has the lock" : ""}`,
-      origin,
+      token ? `${origin}, ${token.isReadOnly ? "read-only " : ""}token ${token.fingerprint}` : origin,
       sql,
     ]),
   };

@@ -14,7 +14,7 @@ export { fileErrorIn, ofDataDirectory } from "../node/directory/file-errors.js";
 export { removeFile, renameFile, syncDirectory, syncDirectoryNow } from "../node/directory/file-names.js";
 export { makeDirectory } from "../node/directory/make-directory.js";
 export { listenAt } from "../node/network/listen.js";
-export { checkToken, hasToken } from "../node/network/tokens.js";
+export { checkToken, fingerprintOf, hasToken } from "../node/network/tokens.js";
 export { NodeClock } from "../node/node-clock.js";
 export { parseAddress, shown } from "../node/option-values.js";
 export { randomHex } from "../node/random-hex.js";

@@ -77,7 +77,12 @@ export async function startEtcdServer(api: EtcdApi, options: ServerOptions): Pro
   const { onRefused = () => {} } = options;
   const portOf = (http2: GrpcTransport, http1: HttpFace, tls: ClientTls | undefined): ClientPort =>
     new ClientPort(
-      { onHttp2: (socket) => http2.accept(socket), onHttp1: (socket) => http1.accept(socket), onRefused },
+      {
+        onHttp2: (socket) => http2.accept(socket),
+        onHttp1: (socket) => http1.accept(socket),
+        idleConnections: () => [...http2.idleConnections(), ...http1.idleConnections()],
+        onRefused,
+      },
       limits,
       tls,
     );

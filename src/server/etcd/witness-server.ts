@@ -38,7 +38,12 @@ export async function startWitnessServer(
   const routes = { reply: (_method: string, url: string) => replyTo(url, witness, registry) };
   const http = new HttpFace(routes, null, DEFAULT_LIMITS);
   const port = new ClientPort(
-    { onHttp2: (socket) => socket.destroy(), onHttp1: (socket) => http.accept(socket), onRefused },
+    {
+      onHttp2: (socket) => socket.destroy(),
+      onHttp1: (socket) => http.accept(socket),
+      idleConnections: () => http.idleConnections(),
+      onRefused,
+    },
     DEFAULT_LIMITS,
     tls && { ...tls, asksForCertificate: false, protocols: ["http/1.1"] },
   );

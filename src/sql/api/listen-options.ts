@@ -24,9 +24,7 @@ export interface ListenOptions {
   readonly maxRequestBytes?: number | undefined;
   /** Of the rows in one answer, roughly. Default: 32 MiB. */
   readonly maxAnswerBytes?: number | undefined;
-  /**
-   * How many calls and transactions may be open at a time for each token, and how many watches in all. Default: 1000.
-   */
+  /** How many calls and transactions each token may have open at a time, and how many watches. Default: 1000. */
   readonly maxStreams?: number | undefined;
 }
 

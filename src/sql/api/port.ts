@@ -3,7 +3,7 @@
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Timers } from "../../base/clock.js";
 import { sleep } from "../../base/wait.js";
-import { hasToken } from "../../library/for-products/files.js";
+import { fingerprintOf, hasToken } from "../../library/for-products/files.js";
 import { type HranaService, type HttpAnswer, refusal } from "../hrana/service.js";
 import type { PortToken } from "./listen-options.js";
 
@@ -17,7 +17,7 @@ export interface PortService
   events?(tables: readonly string[] | null, signal: CancelSignal): AsyncGenerator<string, void, void>;
 }
 
-export type OpenService = (isReadOnly: boolean) => PortService | Promise<PortService>;
+export type OpenService = (isReadOnly: boolean, fingerprint: string) => PortService | Promise<PortService>;
 
 /** The clients of one token. */
 export interface Access extends PortToken {
@@ -53,8 +53,9 @@ export class Port {
     this.#openService = openService;
   }
 
-  get watchCount(): number {
-    return this.#accesses.reduce((sum, { watches }) => sum + watches.size, 0);
+  /** The requests and watches of all tokens. */
+  get openCount(): number {
+    return this.#accesses.reduce((sum, { requests, watches }) => sum + requests.size + watches.size, 0);
   }
 
   accessOf(request: Parameters<typeof hasToken>[0]): Access | undefined {
@@ -70,7 +71,7 @@ export class Port {
         before.find((kept) => kept.token === token && kept.isReadOnly === isReadOnly) ?? {
           token,
           isReadOnly,
-          service: Promise.resolve(this.#openService(isReadOnly)),
+          service: Promise.resolve(this.#openService(isReadOnly, fingerprintOf(token))),
           requests: new Set(),
           watches: new Set(),
         },

@@ -6,9 +6,12 @@ import type { SqlError } from "../queries/sql-error.js";
 import type { SomeReplica } from "../writers/some-replica.js";
 import type { Description } from "./responses.js";
 
-/** The budget that all answers share. */
+/** The budget that all answers and large requests share. */
 export interface AnswerMemory {
+  readonly totalBytes: number;
   readonly isScarce: boolean;
+  /** Whether memory would still not be scarce with so much more in use. */
+  hasPlentyFor(bytes: number): boolean;
   /** Counts memory that is in use already. Call the result once, when it is free. */
   hold(bytes: number): () => void;
 }
@@ -37,6 +40,8 @@ export type WholeTransaction = (mostBytes: number) => Promise<Outcomes | SqlErro
 /** The connection behind one stream. Its methods may throw an `SqlError`. `mostBytes` limits the rows. */
 export interface StreamSession {
   readonly isAutocommit: boolean;
+  /** Whether other writers have to wait for it. */
+  readonly hasLock?: boolean;
   /** The session's state, encoded for a baton. Null if a baton cannot carry all of it, as during a transaction. */
   readonly idleState: string | null;
   /** How much longer than usual its client may now be silent, before the stream is closed. */

@@ -13,3 +13,5 @@ export const HEARTBEAT = ":\n\n";
 export const HEARTBEAT_MS = 2000;
 /** An answer has this header if its replica is about to stop. */
 export const DRAINING_HEADER = "synod-draining";
+/** This header has `maxStreams`, so that a client can queue further calls. Releases before 0.8.0 do not send it. */
+export const MAX_STREAMS_HEADER = "synod-max-streams";

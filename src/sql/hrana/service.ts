@@ -43,6 +43,12 @@ export function closedRefusal(): HttpAnswer {
   return refusal(503, "CLOSED", "the database is closed");
 }
 
+/** Throws any other error again. */
+function refusalOfBadRequest(error: unknown): HttpAnswer {
+  if (!(error instanceof BadRequest)) throw error;
+  return refusal(400, "PROTO_ERROR", error.message);
+}
+
 export function workHasEnded(): HttpAnswer {
   return refusal(
     400,
@@ -117,17 +123,12 @@ export class HranaService {
   ): Promise<HttpAnswer> {
     const plain = answerWithoutSql(method, path);
     if (plain !== null) return plain;
+    // Waiting here would keep the text, which may be large, for as long as the pipeline runs.
     try {
-      return await this.#run(
-        readPipeline(body, path === CURSOR),
-        writerFor(path),
-        gone,
-        takesPieces,
-        backend,
-      );
+      const pipeline = readPipeline(body, path === CURSOR);
+      return this.#run(pipeline, writerFor(path), gone, takesPieces, backend).catch(refusalOfBadRequest);
     } catch (error) {
-      if (!(error instanceof BadRequest)) throw error;
-      return refusal(400, "PROTO_ERROR", error.message);
+      return refusalOfBadRequest(error);
     }
   }
 
@@ -232,7 +233,7 @@ export class HranaService {
     const { replica, idleTransactionMs } = this.#backend;
     const { clock, options } = replica;
     const { idleState } = stream;
-    const baton = batonOf(options.randomHex(16), idleState, !stream.isAutocommit);
+    const baton = batonOf(options.randomHex(16), idleState, !stream.isAutocommit, stream.hasLock);
     if (idleState !== null && !stream.hasStoredSql) return baton;
     const expiresAt = clock.now() + idleTransactionMs + LINGER_MS + stream.extraSilenceMs;
     const timer = clock.at(expiresAt, () => this.closeStream(baton));

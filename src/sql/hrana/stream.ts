@@ -48,6 +48,10 @@ export class Stream {
     return this.#session.isAutocommit;
   }
 
+  get hasLock(): boolean {
+    return this.#session.hasLock === true;
+  }
+
   get extraSilenceMs(): number {
     return this.#session.extraSilenceMs ?? 0;
   }

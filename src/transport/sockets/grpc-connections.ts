@@ -10,6 +10,7 @@ import { Http2Connection } from "../http2/connection.js";
 import type { ConnectionLimits } from "../http2/limits.js";
 import { runDeadlines } from "./deadline-timer.js";
 import { Http2Socket } from "./http2-socket.js";
+import type { IdleConnection } from "./idle-connection.js";
 import { ENCODINGS, unpack } from "./unpack.js";
 
 export interface GrpcConnectionsOptions
@@ -23,7 +24,8 @@ export interface GrpcConnectionsOptions
 export class GrpcConnections {
   readonly #limits: ConnectionLimits;
   readonly #server: GrpcServer;
-  readonly #open = new Set<Http2Connection<RequestHead>>();
+  /** The connections that have not been told to close, and when each was accepted or began its last call. */
+  readonly #open = new Map<Http2Connection<RequestHead>, { usedAt: number }>();
 
   constructor(options: GrpcConnectionsOptions) {
     const { limits, ...serverOptions } = options;
@@ -38,24 +40,40 @@ export class GrpcConnections {
 
   accept(socket: Socket): void {
     const client = clientOf(socket);
+    const use = { usedAt: performance.now() };
     const connection = new Http2Connection<RequestHead>(
       {
         role: "server",
         limits: this.#limits,
         varyingField: TIMEOUT_FIELD,
         onOutput: () => joined.wake(),
-        accept: (stream, list, timeout) => this.#server.accept(stream, list, timeout, client),
+        accept: (stream, list, timeout) => {
+          use.usedAt = performance.now();
+          return this.#server.accept(stream, list, timeout, client);
+        },
       },
       performance.now(),
     );
     const joined = new Http2Socket(socket, connection, this.#limits.stallTimeoutMs);
-    this.#open.add(connection);
+    this.#open.set(connection, use);
     socket.once("close", () => this.#open.delete(connection));
+  }
+
+  /** Closing one loses no call that is on its way. */
+  *idleConnections(): Iterable<IdleConnection> {
+    for (const [connection, { usedAt }] of this.#open) {
+      if (connection.size > 0 || connection.isOver) continue;
+      const close = (): void => {
+        this.#open.delete(connection);
+        connection.drain(performance.now());
+      };
+      yield { since: usedAt, close };
+    }
   }
 
   /** Tells clients to begin no more calls. Each connection closes when its last call has ended. */
   close(): void {
-    for (const connection of this.#open) connection.drain(performance.now());
+    for (const connection of this.#open.keys()) connection.drain(performance.now());
   }
 }
 

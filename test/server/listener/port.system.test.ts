@@ -1,6 +1,7 @@
 // The client port under bad input: it closes and counts invalid, silent and too many connections, and keeps serving.
 
 import assert from "node:assert/strict";
+import { once } from "node:events";
 import { connect as connectHttp2 } from "node:http2";
 import { connect as connectTcp, type Socket } from "node:net";
 import test, { type TestContext } from "node:test";
@@ -90,15 +91,31 @@ test("a header that arrives byte by byte times out too", async (t) => {
   assert.equal(await exchange(running, start, ..."x".repeat(400), end), "");
 });
 
-test("connections above the limit are closed at once", async (t) => {
-  const running = await run(t, { limits: { maxConnections: 50 } });
-  await put(running);
-  const crowd = crowdOf(t, running, 80);
-  await until(() => crowd.filter((socket) => socket.closed).length === 31);
-  for (const socket of crowd) socket.destroy();
-  await until(() => crowd.every((socket) => socket.closed));
-  await put(running);
-  assert.equal(await metric(running, "synod_client_turned_away_total"), 31);
+test("at the limit, idle connections make room for new ones, and those with an open call stay", async (t) => {
+  const running = await run(t, { limits: { maxConnections: 4 } });
+  const answered = async (request: string): Promise<Socket> => {
+    const [socket] = crowdOf(t, running, 1) as [Socket];
+    socket.write(request);
+    await once(socket, "data");
+    return socket;
+  };
+  const create = '{"create_request":{"key":"aw=="}}';
+  const watch = (): Promise<Socket> =>
+    answered(`POST /v3/watch HTTP/1.1\r\nhost: x\r\ncontent-length: ${create.length}\r\n\r\n${create}`);
+  const watches = [await watch()];
+  const http1 = await answered("GET /version HTTP/1.1\r\nhost: x\r\n\r\n");
+  const http2 = connectHttp2(`http://127.0.0.1:${running.port}`);
+  t.after(() => http2.destroy());
+  await once(http2, "remoteSettings");
+  const [silent] = crowdOf(t, running, 1) as [Socket];
+  await once(silent, "connect");
+  for (let i = 0; i < 3; i += 1) watches.push(await watch());
+  await until(() => http1.closed && http2.closed && silent.closed);
+  assert.equal(await exchange(running, get("/version")), "");
+  assert.ok(watches.every((socket) => !socket.closed));
+  for (const socket of watches) socket.destroy();
+  await until(async () => (await exchange(running, get("/version"))) !== "");
+  assert.ok((await metric(running, "synod_client_turned_away_total")) >= 1);
 });
 
 function crowdOf(t: TestContext, { port }: Running, size: number): Socket[] {

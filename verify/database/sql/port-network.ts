@@ -166,7 +166,8 @@ export class PortNetwork implements Transport {
 
 function openPort(sessions: Sessions): Port {
   const port = new Port(
-    (isReadOnly) => new DatabasePortService(sessions, { isReadOnly, isRelayed: false }, LIMITS),
+    (isReadOnly, fingerprint) =>
+      new DatabasePortService(sessions, { fingerprint, isReadOnly, isRelayed: false }, LIMITS),
   );
   void port.setTokens(Object.values(TOKENS));
   return port;

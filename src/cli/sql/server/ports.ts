@@ -7,6 +7,7 @@ import { messageOf } from "../../../base/thrown.js";
 import type { ServedDatabase } from "../../../database/open-database.js";
 import type { Administered } from "../../../library/admin/administered.js";
 import { answerRoute, type Caller, refuse } from "../../../library/admin/routes.js";
+import { HttpConnections } from "../../../library/node/network/http-connections.js";
 import { hasToken } from "../../../library/node/network/tokens.js";
 import type { DatabaseListener, ListenOptions, PortToken } from "../../../sql/api/listen-options.js";
 import { OWN_SERVER, type OwnServer } from "../../../sql/api/listener.js";
@@ -55,10 +56,13 @@ export async function listenForClients(
     maxStreams: plan.maxStreams,
     [OWN_SERVER](answerSql, port) {
       opened = port;
-      return serverOf(credentials, (request, response) => {
-        if (!answerRoute(administered, callerOf(request, port, tokens), request, response))
-          answerSql(request, response);
-      });
+      return {
+        server: serverOf(credentials),
+        onRequest(request, response) {
+          if (!answerRoute(administered, callerOf(request, port, tokens), request, response))
+            answerSql(request, response);
+        },
+      };
     },
   };
   const listener = await database.listen(options).catch((error: unknown) => {
@@ -73,11 +77,12 @@ export async function listenForMonitors(
   url: HostUrl,
   credentials: Credentials | undefined,
 ): Promise<void> {
-  const server = serverOf(url.isSecure ? credentials : undefined, (request, response) => {
+  const onRequest: RequestListener = (request, response) => {
     if (!answerRoute(administered, "monitor", request, response))
       refuse(response, 404, "this port serves /livez, /readyz, /status and /metrics");
-  });
-  server.maxConnections = MOST_MONITORS;
+  };
+  const server = serverOf(url.isSecure ? credentials : undefined);
+  new HttpConnections(server, onRequest, () => MOST_MONITORS);
   await once(server.listen(url.port, listenHost(url)), "listening").catch((error: unknown) => {
     throw new CommandFailed(
       `--listen-metrics-urls: cannot listen on ${url.text} (${messageOf(error)}): choose another address`,
@@ -86,10 +91,10 @@ export async function listenForMonitors(
 }
 
 /** Each new connection gets the certificate that is in the files by then. */
-function serverOf(credentials: Credentials | undefined, onRequest: RequestListener): Server {
-  if (credentials === undefined) return createServer({ keepAliveTimeout: KEEP_ALIVE_MS }, onRequest);
+function serverOf(credentials: Credentials | undefined): Server {
+  if (credentials === undefined) return createServer({ keepAliveTimeout: KEEP_ALIVE_MS });
   let material = credentials.current;
-  const server = createSecureServer({ ...material.options, keepAliveTimeout: KEEP_ALIVE_MS }, onRequest);
+  const server = createSecureServer({ ...material.options, keepAliveTimeout: KEEP_ALIVE_MS });
   return server.prependListener("connection", () => {
     const { current } = credentials;
     if (current !== material) server.setSecureContext(current.options);

@@ -150,7 +150,8 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     releaseAnswer: (id) => services.releaseAnswer(id),
     closeStream: (service, baton) => services.closeStream(service, baton),
     listen: (options) => services.listen(options),
-    openService: (limits, url, isReadOnly) => services.openForPort(limits, url, isReadOnly),
+    openService: (limits, url, isReadOnly, fingerprint) =>
+      services.openForPort(limits, url, isReadOnly, fingerprint),
     closeService: (service) => services.close(service),
     beginExclusive: (needsConnection) => control.withReadings(() => exclusive.begin(needsConnection)),
     endExclusiveRun: (run, hasSucceeded) => control.withReadings(() => exclusive.end(run, hasSucceeded)),

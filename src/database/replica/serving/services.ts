@@ -45,15 +45,27 @@ export class Services {
     return this.#lastNumber;
   }
 
-  openForPort(limits: ServiceLimits, url: string | undefined, isReadOnly: boolean): number {
-    return this.add(new DatabasePortService(this.#sessions, { isReadOnly, isRelayed: true }, limits, url));
+  openForPort(
+    limits: ServiceLimits,
+    url: string | undefined,
+    isReadOnly: boolean,
+    fingerprint: string,
+  ): number {
+    return this.add(
+      new DatabasePortService(this.#sessions, { fingerprint, isReadOnly, isRelayed: true }, limits, url),
+    );
   }
 
   async listen(options: CheckedListenOptions): Promise<{ service: number; url: string }> {
     const { replica } = this.#sessions.context;
     const listener = await listenFor(
-      (isReadOnly) =>
-        new DatabasePortService(this.#sessions, { isReadOnly, isRelayed: false }, options, options.url),
+      (isReadOnly, fingerprint) =>
+        new DatabasePortService(
+          this.#sessions,
+          { fingerprint, isReadOnly, isRelayed: false },
+          options,
+          options.url,
+        ),
       this.#sessions.context,
       options,
     );

@@ -35,6 +35,10 @@ export class ConnectionStream implements StreamSession {
     return this.#connection.session.isAutocommit;
   }
 
+  get hasLock(): boolean {
+    return this.#connection.session.hasTurn;
+  }
+
   /** The state is too large for a baton. */
   get idleState(): string | null {
     return this.#connection.session.isUnbound ? "connection" : null;

@@ -1,4 +1,5 @@
 // What all sessions of a replica share.
+
 import { CallTimes } from "../../../base/call-times.js";
 import { WitnessMachine, waitUntil } from "../../../library/for-products/replicas.js";
 import { busy, refused, type SqlError } from "../../../sql/queries/sql-error.js";
@@ -16,6 +17,7 @@ import type { ThreadContext } from "../workers/thread.js";
 import { ThreadPool } from "../workers/thread-pool.js";
 import { Freshness } from "./freshness.js";
 import { LockHolds } from "./lock-holds.js";
+import { MemoryShares } from "./memory-shares.js";
 import { OpenWork } from "./open-work.js";
 
 const LONG_MIGRATION =
@@ -45,8 +47,7 @@ export class Context implements GateAccess {
   readonly threads: ThreadPool;
   readonly inPlace: InPlace;
   readonly memory: MemoryBudget;
-  /** It settles when the reads that have found no memory have had their turns. */
-  readsWithoutMemory: Promise<unknown> = Promise.resolve();
+  readonly memoryShares: MemoryShares;
   readonly observations = new Observations();
   /** The calls that have committed something, with their wait for the lock. */
   readonly writes = new CallTimes();
@@ -81,6 +82,7 @@ export class Context implements GateAccess {
     this.gate = new WriteGate(this, timeouts.busyTimeoutMs);
     this.lockHolds = new LockHolds(this);
     this.memory = timeouts.memory ?? new MemoryBudget(Number.POSITIVE_INFINITY);
+    this.memoryShares = new MemoryShares(this.memory);
     const forThreads: ThreadContext = {
       platform,
       clock,

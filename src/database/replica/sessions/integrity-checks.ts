@@ -1,11 +1,13 @@
 // A bug in the engine would make a damaged page with a valid checksum, and all replicas would take it. Only SQLite can
 // find that, so the leader asks it from time to time.
+
 import { repeat } from "../../../base/wait.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { NEW_STREAM } from "../../engine/stream-values.js";
 import { errorOf, type Task } from "../../tasks/messages.js";
 import { plainQuery } from "../../tasks/runner.js";
 import type { Context } from "./context.js";
+import { PROGRAM_OWNER } from "./origins.js";
 import { readOn } from "./reading.js";
 
 const HOUR_MS = 3_600_000;
@@ -49,7 +51,7 @@ export async function findDamage(context: Context): Promise<string | null> {
   };
   const snapshot = await context.pinLatest();
   try {
-    const { result } = await readOn(context, await context.threads.takeReader(client), {
+    const { result } = await readOn(context, await context.threads.takeReader(client, PROGRAM_OWNER), {
       task,
       snapshot,
       client,

@@ -8,6 +8,7 @@ import { NEW_STREAM } from "../../engine/stream-values.js";
 import { errorOf, type Task } from "../../tasks/messages.js";
 import { plainQuery } from "../../tasks/runner.js";
 import type { Context } from "./context.js";
+import { PROGRAM_OWNER } from "./origins.js";
 import { readAnywhere } from "./reading.js";
 
 const TYPE_OF_TABLE = "SELECT type FROM pragma_table_list(?) WHERE schema = 'main'";
@@ -58,7 +59,12 @@ async function typesOf(context: Context, names: readonly string[]): Promise<unkn
   };
   const snapshot = await context.pinLatest();
   try {
-    const { result } = await readAnywhere(context, { task, snapshot, client: { isGone: false } });
+    const { result } = await readAnywhere(context, {
+      task,
+      snapshot,
+      client: { isGone: false },
+      owner: PROGRAM_OWNER,
+    });
     if (result.failure !== null) throw errorOf(result.failure);
     return result.results.map(({ rows }) => rows[0]?.[0]);
   } finally {

@@ -1,8 +1,12 @@
 // Where a session comes from, and what follows from that.
 
+export const PROGRAM_OWNER = "";
+
 export interface OriginPolicy {
   /** What operators know it by. */
   readonly label: string;
+  /** Whose share of the workers and the memory it uses: the fingerprint of its token, or `PROGRAM_OWNER`. */
+  readonly owner: string;
   /**
    * When its statements have no time limit. Exclusive work may use the database's own fetch, and nothing tells those
    * calls from the program's others.
@@ -31,6 +35,7 @@ export interface OriginPolicy {
 /** A stream of this process. */
 const PROGRAM: OriginPolicy = {
   label: "fetch",
+  owner: PROGRAM_OWNER,
   unlimited: "besideExclusiveWork",
   idleTimeout: "always",
   mayReadRecent: true,
@@ -68,6 +73,7 @@ export const POLICIES = {
 
 /** The clients of one token on a port. */
 export interface PortClients {
+  readonly fingerprint?: string;
   readonly isReadOnly: boolean;
   /** The port's sockets are in the program's thread. */
   readonly isRelayed: boolean;
@@ -76,11 +82,12 @@ export interface PortClients {
 /** That of a stream or of a lasting connection, if it comes through a port. */
 export function portPolicy(
   like: "program" | "lasting",
-  { isReadOnly, isRelayed }: PortClients,
+  { fingerprint = PROGRAM_OWNER, isReadOnly, isRelayed }: PortClients,
 ): OriginPolicy {
   return {
     ...POLICIES[like],
     label: "port",
+    owner: fingerprint,
     unlimited: "never",
     mayReadRecent: false,
     needsProgram: isRelayed,

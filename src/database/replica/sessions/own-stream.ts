@@ -39,6 +39,10 @@ export class OwnStream implements StreamSession {
     return this.session.isAutocommit;
   }
 
+  get hasLock(): boolean {
+    return this.session.hasTurn;
+  }
+
   get idleState(): string | null {
     const { isAutocommit, hasTemporaryObjects, values } = this.session;
     return isAutocommit && !hasTemporaryObjects ? encodeValues(values) : null;

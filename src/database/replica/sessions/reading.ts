@@ -22,6 +22,8 @@ export interface Read {
   readonly task: Task;
   readonly snapshot: Snapshot;
   readonly client: TaskClient;
+  /** See `OriginPolicy`. */
+  readonly owner: string;
   readonly waited?: MemoryWait | undefined;
   /** It has been tried in place already. */
   readonly needsWorker?: boolean | undefined;
@@ -34,25 +36,25 @@ export async function readAnywhere(context: Context, read: Read): Promise<Done> 
       ? null
       : await context.inPlace.attempt(read.task, read.snapshot);
   if (result !== null) return { result, thread: null };
-  const done = await readInWorker(context, read);
+  const done = await readInWorker(context, read, false);
   if (done !== null) return done;
   const { clock } = context.replica;
   const { waited = { ms: 0 } } = read;
   const deadline = context.gate.deadline() - waited.ms;
   const since = clock.now();
   if (since >= deadline) throw busy(MEMORY_IS_TAKEN);
-  // One at a time, or each would again take a part of what the others need.
-  const again = (): Promise<Done> => readAgain(context, read, deadline);
-  const turn = context.readsWithoutMemory.then(again);
-  context.readsWithoutMemory = Promise.allSettled([turn]).then(() => null);
+  const turn = context.memoryShares.inTurn(read.owner, () => readAgain(context, read, deadline));
   return turn.finally(() => {
     waited.ms += clock.now() - since;
   });
 }
 
-/** Resolves with null if other answers have the memory. */
-async function readInWorker(context: Context, read: Read): Promise<Done | null> {
-  const done = await readOn(context, await context.threads.takeReader(read.client), read);
+/** Resolves with null if other answers have the memory. Only one read of an owner at a time may be `isGuaranteed`. */
+async function readInWorker(context: Context, read: Read, isGuaranteed: boolean): Promise<Done | null> {
+  const { threads, memoryShares } = context;
+  const thread = await threads.takeReader(read.client, read.owner);
+  thread.memory.guarantee(isGuaranteed ? memoryShares.guaranteeFor(read.owner, threads.memoryOfReads()) : 0);
+  const done = await readOn(context, thread, read);
   if (done.result.failure?.message !== MEMORY_IS_TAKEN) return done;
   for (const { packed } of done.result.results) freeChunks(packed);
   read.client.holdMemory?.(0);
@@ -62,7 +64,7 @@ async function readInWorker(context: Context, read: Read): Promise<Done | null> 
 async function readAgain(context: Context, read: Read, deadline: number): Promise<Done> {
   const { replica } = context;
   while (!read.client.isGone) {
-    const done = await readInWorker(context, read);
+    const done = await readInWorker(context, read, true);
     if (done !== null) return done;
     if (replica.clock.now() >= deadline) break;
     await pause(replica, AGAIN_MS);
@@ -74,7 +76,7 @@ async function readAgain(context: Context, read: Read, deadline: number): Promis
 export async function readOn(
   context: Context,
   thread: Thread,
-  { task, snapshot, client }: Read,
+  { task, snapshot, client }: Pick<Read, "task" | "snapshot" | "client">,
 ): Promise<Done> {
   try {
     const { results } = await thread.run({ kind: "run", snapshot, draft: null, tasks: [task] }, [client]);

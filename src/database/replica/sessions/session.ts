@@ -31,7 +31,7 @@ import { FatalTask, type Thread } from "../workers/thread.js";
 import { Skipped } from "./attempt.js";
 import type { Context } from "./context.js";
 import type { Killable } from "./open-work.js";
-import type { OriginPolicy } from "./origins.js";
+import { type OriginPolicy, PROGRAM_OWNER } from "./origins.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
 import { type MemoryWait, readAnywhere, readOn } from "./reading.js";
 import { REBUILD_PAUSE_MS, TableRebuild } from "./table-rebuild.js";
@@ -151,6 +151,14 @@ export class Session implements Killable {
     return this.#begunDuring !== null && this.#begunDuring === this.#context.exclusiveWork;
   }
 
+  get owner(): string {
+    return this.#policy.owner;
+  }
+
+  get hasTurn(): boolean {
+    return this.#endTurn !== null;
+  }
+
   get needsProgram(): boolean {
     return this.#policy.needsProgram;
   }
@@ -220,7 +228,7 @@ export class Session implements Killable {
   /** For results that wait for their commit. They replace those of an earlier attempt. */
   holdMemory(bytes: number): void {
     this.#releaseMemory?.();
-    this.#releaseMemory = bytes === 0 ? null : this.#context.memory.hold(bytes);
+    this.#releaseMemory = bytes === 0 ? null : this.#context.memoryShares.hold(this.owner, bytes);
   }
 
   /** Interrupts its statement, or takes it out of the queue of writers. */
@@ -234,6 +242,9 @@ export class Session implements Killable {
     const ofCall = this.isAmongWriters && !hasLock ? "waiting" : "running";
     return {
       origin: this.#policy.label,
+      ...(this.owner !== PROGRAM_OWNER && {
+        token: { fingerprint: this.owner, isReadOnly: this.#policy.isReadOnly },
+      }),
       state: this.#isRunning ? ofCall : "idle",
       isTransaction: !this.isAutocommit,
       hasLock,
@@ -468,6 +479,7 @@ export class Session implements Killable {
       task,
       snapshot: pinned ?? (await this.#pin(onlyReads)),
       client: this,
+      owner: this.owner,
       waited: this.#waited,
       needsWorker: this.quickAttempt?.needsWorker,
     };

@@ -44,7 +44,7 @@ export class Sessions {
     const { context, writers } = this;
     return {
       replica: context.replica,
-      memory: context.memory,
+      memory: context.memoryShares.of(policy.owner),
       idleTransactionMs: context.timeouts.idleTransactionMs,
       open(state) {
         const values = state === undefined ? NEW_STREAM : decodeValues(state);

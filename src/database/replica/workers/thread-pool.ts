@@ -1,5 +1,6 @@
 // The workers of one replica. They start when they are needed, and end when they have been idle or have grown large.
 // Writes run in one worker. A connection with temporary objects cannot leave it, so then writes move on to another.
+// Rule: no token takes all readers from the others, nor from the program.
 
 import { busy, clientHasGone, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Client } from "../../../sql/writers/writer-queue.js";
@@ -9,11 +10,14 @@ const MOST_READERS = 8;
 const LEAST_READERS = 4;
 /** About what a reader takes outside the budget for answers. So a small process has fewer of them. */
 const READER_BYTES = 28 << 20;
+/** These readers come on top. An owner with one read running may use all but one of them, and so on. */
+const SPARE_READERS = 3;
 const MOST_WRITERS = 4;
 const IDLE_MS = 30_000;
 
 interface WaitingRead {
   readonly client: Client;
+  readonly owner: string;
   readonly since: number;
   resolve(thread: Thread): void;
   reject(error: unknown): void;
@@ -22,12 +26,14 @@ interface WaitingRead {
 export class ThreadPool {
   readonly #context: ThreadContext;
   readonly #busyTimeoutMs: number;
-  /** There are at most `MOST_READERS`. One that has ended stays in the list until a reader is next needed. */
+  /** One that has ended stays in the list until a reader is next needed. */
   #readers: Thread[] = [];
+  /** The readers that are taken, and for whom. */
+  readonly #owners = new Map<Thread, string>();
   /** Only these workers keep connections for streams. There are at most `MOST_WRITERS`, and some may have ended. */
   #writers: Thread[] = [];
-  /** These reads wait for a free reader, oldest first. The limit on streams bounds their number. */
-  #waiting: WaitingRead[] = [];
+  /** The reads that wait for a reader, by owner and oldest first. No list is empty, and streams are limited. */
+  readonly #waiting = new Map<string, WaitingRead[]>();
   /** The timer is set whenever reads wait. It rejects those that are late or abandoned, and tries the rest again. */
   #waitTimer: unknown;
   /** This timer ends idle workers. Starting a worker sets it, and it repeats while either list has a spare one. */
@@ -61,19 +67,25 @@ export class ThreadPool {
     return this.#start(this.#writers);
   }
 
-  /** Resolves with a worker that does nothing else. `release` it. */
-  takeReader(client: Client): Promise<Thread> {
+  /** Resolves with a worker that does nothing else. `release` it. `owner` stands for a token, or for the program. */
+  takeReader(client: Client, owner: string): Promise<Thread> {
     return new Promise((resolve, reject) => {
-      this.#waiting.push({ client, since: this.#context.clock.now(), resolve, reject });
+      this.#addWaiting({ client, owner, since: this.#context.clock.now(), resolve, reject });
       this.#serveReads();
     });
   }
 
+  /** The owner of each running read, and the bytes that it has of the budget. */
+  memoryOfReads(): [string, number][] {
+    return Array.from(this.#owners, ([thread, owner]) => [owner, thread.memory.bytes]);
+  }
+
   release(thread: Thread): void {
     thread.users -= 1;
+    this.#owners.delete(thread);
     endIfBloated(thread);
     if (thread.users === 0) thread.setMemoryAside();
-    if (this.#waiting.length > 0) this.#serveReads();
+    if (this.#waiting.size > 0) this.#serveReads();
   }
 
   /** Closes the connection of a stream with temporary objects. */
@@ -87,7 +99,7 @@ export class ThreadPool {
     this.#closed ??= Promise.all([...this.#readers, ...this.#writers].map((thread) => thread.end(closed())));
     this.#context.clock.cancel(this.#waitTimer);
     this.#context.clock.cancel(this.#idleTimer);
-    for (const { reject } of this.#waiting.splice(0)) reject(closed());
+    for (const { reject } of this.#takeWaiting()) reject(closed());
     await this.#closed;
   }
 
@@ -99,20 +111,36 @@ export class ThreadPool {
     return thread;
   }
 
+  #addWaiting(read: WaitingRead): void {
+    const reads = this.#waiting.get(read.owner);
+    if (reads === undefined) this.#waiting.set(read.owner, [read]);
+    else reads.push(read);
+  }
+
+  #takeWaiting(): WaitingRead[] {
+    const all = [...this.#waiting.values()].flat();
+    this.#waiting.clear();
+    return all;
+  }
+
   #serveReads(): void {
     const { clock } = this.#context;
     this.#readers = this.#readers.filter(({ isAlive }) => isAlive);
-    while (this.#waiting.length > 0) {
+    while (this.#waiting.size > 0) {
+      const reads = this.#nextInLine();
+      const { owner, resolve, reject } = reads[0]!;
       const free = this.#readers.find(isIdle);
-      if (free === undefined && !this.#mayAddReader()) {
+      if (!this.#mayRead(owner) || (free === undefined && !this.#isAnotherReaderUseful())) {
         this.#waitTimer ??= clock.at(clock.now() + WATCH_MS, () => this.#reviewWaiting());
         return;
       }
-      const { resolve, reject } = this.#waiting.shift()!;
+      reads.shift();
+      if (reads.length === 0) this.#waiting.delete(owner);
       try {
         const thread = free ?? this.#start(this.#readers);
         thread.users += 1;
         thread.usedAt = clock.now();
+        this.#owners.set(thread, owner);
         resolve(thread);
       } catch (error) {
         reject(error);
@@ -120,25 +148,36 @@ export class ThreadPool {
     }
   }
 
+  /** The waiting reads of the owner with the fewest readers, or among equals of the one that has waited longest. */
+  #nextInLine(): WaitingRead[] {
+    const order = ([a]: WaitingRead[], [b]: WaitingRead[]): number =>
+      this.#readersOf(a!.owner) - this.#readersOf(b!.owner) || a!.since - b!.since;
+    return [...this.#waiting.values()].sort(order)[0]!;
+  }
+
+  #readersOf(owner: string): number {
+    return [...this.#owners.values()].filter((each) => each === owner).length;
+  }
+
+  #mayRead(owner: string): boolean {
+    const affordable = Math.floor(this.#context.memory.totalBytes / READER_BYTES);
+    const usual = Math.min(MOST_READERS, Math.max(LEAST_READERS, affordable));
+    return this.#owners.size < usual + Math.max(0, SPARE_READERS - this.#readersOf(owner));
+  }
+
   /** More readers than cores help only if all of them have slow statements. */
-  #mayAddReader(): boolean {
-    const { clock, platform, memory } = this.#context;
-    const most = Math.min(
-      MOST_READERS,
-      Math.max(LEAST_READERS, Math.floor(memory.totalBytes / READER_BYTES)),
-    );
+  #isAnotherReaderUseful(): boolean {
+    const { clock, platform } = this.#context;
     const areSlow = this.#readers.every(({ usedAt }) => clock.now() >= usedAt + 4 * WATCH_MS);
-    return this.#readers.length < most && (this.#readers.length < platform.cores || areSlow);
+    return this.#readers.length < platform.cores || areSlow;
   }
 
   #reviewWaiting(): void {
     const oldest = this.#context.clock.now() - this.#busyTimeoutMs;
-    const all = this.#waiting;
     this.#waitTimer = undefined;
-    this.#waiting = [];
-    for (const read of all) {
+    for (const read of this.#takeWaiting()) {
       if (read.client.isGone) read.reject(clientHasGone());
-      else if (read.since > oldest) this.#waiting.push(read);
+      else if (read.since > oldest) this.#addWaiting(read);
       else
         read.reject(
           busy(

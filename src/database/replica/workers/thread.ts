@@ -7,7 +7,7 @@ import { memoryOf } from "../../../sql/queries/results.js";
 import { busy, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Piece } from "../../blocks/changes/overlay.js";
 import { Code, sqliteError } from "../../engine/codes.js";
-import type { MemoryBudget } from "../../engine/memory-budget.js";
+import type { MemoryAccount, MemoryBudget } from "../../engine/memory-budget.js";
 import { errorOf, type Notice, type Ran, type Reply, type Request, type Run } from "../../tasks/messages.js";
 import { abandoned, Signals, type TaskClient, timedOut } from "../../tasks/signals.js";
 import type { ThreadPlatform, WorkerPort } from "./port.js";
@@ -77,6 +77,10 @@ export class Thread {
 
   get isAlive(): boolean {
     return this.#ended === null;
+  }
+
+  get memory(): MemoryAccount {
+    return this.#signals.memory;
   }
 
   /** The client whose task the worker runs at this moment, if any. */

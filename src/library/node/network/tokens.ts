@@ -27,6 +27,11 @@ export function hasToken(
   return timingSafeEqual(hashOf(token), hashOf(authToken));
 }
 
+/** Tells tokens apart without showing them: the first eight digits that `sha256sum` prints for one. */
+export function fingerprintOf(token: string): string {
+  return Buffer.from(hashOf(token)).toString("hex", 0, 4);
+}
+
 /** Of equal length, whatever the text. */
 function hashOf(text: string): Uint8Array {
   return createHash("sha256").update(text).digest();

@@ -1,4 +1,5 @@
 // HTTP/2 on the client port: passes gRPC calls to the dispatch, and other requests to the gateway and the routes.
+
 import type { Socket } from "node:net";
 import { unreachable } from "../../../base/assert.js";
 import type { GrpcError } from "../../../transport/grpc/codes.js";
@@ -8,6 +9,7 @@ import { encodeHeaders } from "../../../transport/http2/header-encoder.js";
 import type { HeaderList } from "../../../transport/http2/header-lists.js";
 import type { Stream } from "../../../transport/http2/stream.js";
 import { GrpcConnections } from "../../../transport/sockets/grpc-connections.js";
+import type { IdleConnection } from "../../../transport/sockets/idle-connection.js";
 import type { Dispatch } from "../calls/dispatch.js";
 import { type Limits, MESSAGE_OVERHEAD_BYTES } from "../calls/limits.js";
 import type { ExchangeMethod, Method, StreamMethod } from "../calls/service.js";
@@ -55,6 +57,10 @@ export class GrpcTransport {
   /** Takes over a connection that begins with HTTP/2's preface, which has not been read from the socket yet. */
   accept(connection: Socket): void {
     this.#connections.accept(connection);
+  }
+
+  idleConnections(): Iterable<IdleConnection> {
+    return this.#connections.idleConnections();
   }
 
   /** Tells clients to begin no more calls. Each connection closes when its last call has ended. */

@@ -1,6 +1,8 @@
 // HTTP/1.1 on the client port, for health checks, Prometheus and the gateway.
+
 import { createServer, IncomingMessage, type Server, type ServerResponse } from "node:http";
 import type { Socket } from "node:net";
+import type { IdleConnection } from "../../../transport/sockets/idle-connection.js";
 import type { Limits } from "../calls/limits.js";
 import type { Gateway } from "./gateway.js";
 import { isForGateway } from "./gateway-paths.js";
@@ -13,6 +15,8 @@ const KEEP_ALIVE_MS = 30_000;
 interface Connection {
   /** Requests that are being answered. A client may send the next one without waiting. */
   inFlight: number;
+  /** When it was accepted, or its last request ended. */
+  usedAt: number;
   /** Node.js does not tell a response that waits for an earlier one when the connection closes. */
   readonly responses: Set<ServerResponse>;
   /** Whether it has been used for the gateway. */
@@ -74,6 +78,7 @@ export class HttpFace {
   accept(socket: Socket): void {
     const connection = {
       inFlight: 0,
+      usedAt: performance.now(),
       responses: new Set<ServerResponse>(),
       hasCalls: false,
       timer: setTimeout(() => socket.destroy(), this.#limits.headerTimeoutMs),
@@ -91,6 +96,11 @@ export class HttpFace {
     socket.once("end", () => connection.hasCalls && socket.end());
     this.#server.emit("connection", socket);
     socket.resume();
+  }
+
+  *idleConnections(): Iterable<IdleConnection> {
+    for (const [socket, { inFlight, usedAt }] of this.#connections)
+      if (inFlight === 0 && !socket.destroyed) yield { since: usedAt, close: () => socket.destroy() };
   }
 
   /** Closes each connection when it is idle, or has been told so in a response. */
@@ -116,6 +126,7 @@ export class HttpFace {
     connection.inFlight += 1;
     return () => {
       connection.inFlight -= 1;
+      connection.usedAt = performance.now();
       this.#closeIfIdle(socket, connection);
     };
   }

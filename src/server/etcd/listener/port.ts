@@ -1,15 +1,20 @@
 // The client port: gRPC and HTTP/1.1 on one listener, with or without TLS. It detects the protocol by the first bytes,
 // which it leaves for whoever takes over the connection. Connections with another protocol, or none in time, are closed
-// and counted.
+// and counted. At the limit, the connection that has been idle for longest makes room for a new one.
+
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
 import type { ListenPlace } from "../../../base/host-port.js";
 import { hostPortText } from "../../../base/host-port.js";
 import { listenAt } from "../../../library/for-products/files.js";
+import type { IdleConnection } from "../../../transport/sockets/idle-connection.js";
 import type { TlsListener } from "../../../transport/tls/tls-listener.js";
 import type { Limits } from "../calls/limits.js";
 import { type ClientTls, listenerFor, turnAway } from "./client-tls.js";
 import { protocolOf } from "./first-bytes.js";
+
+/** So many connections may exceed the limit while others are closing to make room for them. */
+const MAX_CLOSING = 1000;
 
 export interface ListenAddress extends ListenPlace {
   readonly isSecure: boolean;
@@ -22,7 +27,7 @@ export interface PortCounts {
   garbage: number;
   /** Closed because the first bytes did not come in time. */
   silent: number;
-  /** Closed at once because there were too many connections. */
+  /** Closed at once because there were too many connections, none of them idle. */
   turnedAway: number;
 }
 
@@ -30,6 +35,8 @@ export interface PortHandlers {
   /** The first bytes have not been read from the socket yet. */
   onHttp2(socket: Socket): void;
   onHttp1(socket: Socket): void;
+  /** Those that were handed over, have no open call, and are not closing. */
+  idleConnections(): Iterable<IdleConnection>;
   /** A client was refused because of its certificate, or because only one side uses TLS. */
   onRefused(text: string): void;
 }
@@ -41,8 +48,8 @@ export class ClientPort {
   /** Accepts the connections of https URLs. */
   readonly #secure: TlsListener | null;
   readonly #sockets = new Set<Socket>();
-  /** Connections whose protocol is not known yet. */
-  readonly #undecided = new Set<Socket>();
+  /** Connections whose protocol is not known yet, and since when. */
+  readonly #undecided = new Map<Socket, number>();
   readonly counts: PortCounts;
 
   constructor(
@@ -74,7 +81,7 @@ export class ClientPort {
   /** `secure` takes the connection if it must begin with TLS. */
   accept(socket: Socket, secure: TlsListener | null): void {
     const { counts } = this;
-    if (this.#sockets.size >= this.#limits.maxConnections) {
+    if (this.#sockets.size >= this.#limits.maxConnections && !this.#makeRoom()) {
       counts.turnedAway += 1;
       socket.destroy();
       return;
@@ -91,8 +98,24 @@ export class ClientPort {
     this.#decide(socket, secure);
   }
 
+  /** Returns whether a connection is being closed. That may take a round trip, during which it still counts. */
+  #makeRoom(): boolean {
+    if (this.#sockets.size >= this.#limits.maxConnections + MAX_CLOSING) return false;
+    let longest: IdleConnection | undefined;
+    for (const idle of this.#handlers.idleConnections())
+      if (longest === undefined || idle.since < longest.since) longest = idle;
+    const [silent, since] = this.#undecided.entries().next().value ?? [];
+    if (silent !== undefined && (longest === undefined || since! < longest.since)) {
+      this.#undecided.delete(silent);
+      silent.destroy();
+      return true;
+    }
+    longest?.close();
+    return longest !== undefined;
+  }
+
   #decide(socket: Socket, secure: TlsListener | null): void {
-    this.#undecided.add(socket);
+    this.#undecided.set(socket, performance.now());
     const timer = setTimeout(() => {
       this.counts.silent += 1;
       socket.destroy();
@@ -128,7 +151,7 @@ export class ClientPort {
   /** Accepts no more connections, and closes those whose protocol is not known yet. */
   stopAccepting(): void {
     for (const listener of this.#listeners) listener.close();
-    for (const socket of this.#undecided) socket.destroy();
+    for (const socket of this.#undecided.keys()) socket.destroy();
     this.#secure?.close();
   }
 
