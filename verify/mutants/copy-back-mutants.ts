@@ -17,8 +17,16 @@ export const COPY_BACK_MUTANTS: readonly Mutant[] = [
     name: "copy-back fires triggers",
     what: "triggers fire again for rows that come back",
     file: `${ROWS}/writing.ts`,
-    find: "options.triggers ? []",
-    replace: "tables.length > 0 ? []",
+    find: "silenced = options.triggers ? []",
+    replace: "silenced = tables.length > 0 ? []",
+    caughtBy,
+  },
+  {
+    name: "copy-back skips the index",
+    what: "rows come back without their entries in a full-text index",
+    file: `${ROWS}/writing.ts`,
+    find: "standIns = options.triggers ? []",
+    replace: "standIns = tables.length > 0 ? []",
     caughtBy,
   },
   {

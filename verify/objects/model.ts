@@ -226,8 +226,8 @@ export class Model {
     });
   }
 
-  #checkSlowness({ action: { id, slowness }, now, isStopped }: Invocation): void {
-    if (slowness === undefined || now >= slowness.until) return;
+  #checkSlowness({ action: { id, slowness }, now, isStopped, isPaused }: Invocation): void {
+    if (slowness === undefined || now >= slowness.until || isPaused) return;
     demand(
       isStopped === (slowness.ms === FOR_EVER),
       () => `slowTakesEffect: action ${id}, which takes ${slowness.ms} ms, ${isStopped ? "fails" : "ends"}`,

@@ -78,6 +78,8 @@ export interface Invocation extends Address, Pick<ObjectContext, "now" | "versio
   readonly fee: number;
   /** A time limit has ended it. */
   isStopped: boolean;
+  /** That was only because its machine was paused. */
+  isPaused?: boolean;
 }
 
 export interface Edition {

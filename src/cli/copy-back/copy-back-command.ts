@@ -10,7 +10,8 @@ through triggers that --triggers allows to fire.
 
 A row or key that differs from the backup is a conflict, since its id may have been reused: it is listed and left alone,
 and the rest is copied. Conflicts do not change the exit status. The command cannot distinguish accidental deletes
-and updates from intentional ones, so review the plan.
+and updates from intentional ones, so review the plan. It begins with what could harm, and its first line says if the
+backup is of another cluster.
 
 For a database, give --to and --table, and the token in SYNOD_TOKEN or --token-file. The backup can also be an SQLite
 file. A dropped table is recreated. Rows that ON DELETE CASCADE removed from other tables are restored too, but
@@ -22,6 +23,9 @@ Rows are matched by their primary key, or else by unique columns that are NOT NU
 Columns are matched by name. The rows are compared in temporary tables on the database's disk, without the write lock.
 One transaction then checks them again and writes them, while other writers wait; a table without a key is scanned
 in full. Those writers fail after 15 seconds by default, so split hundreds of thousands of rows with --where.
+
+Triggers do not fire, except for their statements that maintain a full-text index. An external-content index without
+such triggers is rebuilt. If an index cannot be kept intact, nothing is written.
 
 If a constraint added since the backup rejects a row, nothing is written. The only virtual tables that can be
 copied are FTS5 tables that store their text. A row must fit in half of the port's maximum request size.

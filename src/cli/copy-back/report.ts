@@ -4,8 +4,8 @@ import { printableLine } from "../sql/printable.js";
 
 /** What becomes of a row or key of the backup, in the order in which they are printed. */
 export const VERDICTS = [
-  "insert",
   "overwrite",
+  "insert",
   "equal",
   "differs",
   "changed",
@@ -32,6 +32,8 @@ export interface Report {
   readonly unit: "row" | "key";
   readonly groups: readonly Group[];
   readonly createdTables: readonly string[];
+  /** What could harm live data. These are printed first. */
+  readonly warnings: readonly string[];
   readonly notes: readonly string[];
 }
 
@@ -44,7 +46,7 @@ export function hasChanges({ groups, createdTables }: Pick<Report, "groups" | "c
 }
 
 export function reportText(report: Report, isApplied: boolean): string {
-  const { unit, groups, createdTables, notes } = report;
+  const { unit, groups, createdTables, warnings, notes } = report;
   const lines = createdTables.map(
     (name) => `${name}: table ${isApplied ? "created" : "to create"}, with its indexes and triggers`,
   );
@@ -55,7 +57,8 @@ export function reportText(report: Report, isApplied: boolean): string {
     if (listed.length > 0 && listed.length < count) lines.push(`    and ${count - listed.length} more`);
   }
   if (lines.length === 0) lines.push(`The backup has no such ${unit}s.`);
-  return [...lines, "", ...notes, ...conclusionOf(report, isApplied)].map(printableLine).join("\n");
+  const first = warnings.length === 0 ? [] : [...warnings.map((text) => `Warning: ${text}`), ""];
+  return [...first, ...lines, "", ...notes, ...conclusionOf(report, isApplied)].map(printableLine).join("\n");
 }
 
 function verdictText({ verdict, cause }: Group, isApplied: boolean): string {

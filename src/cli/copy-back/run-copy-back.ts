@@ -1,10 +1,13 @@
 // Opens the backup and the cluster for `snapshot copy-back`, and prints the report.
+import { marksInFile, marksOfDatabase, marksOfServer, originWarning } from "./origin.js";
+import { givenSettings } from "../sql/server/settings.js";
+import { readToken } from "../sql/token.js";
 import type { Command } from "commander";
 import { withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { type ClientFlags, withConnection } from "../client/session.js";
 import { type Stage, StageLine } from "../client/stage-line.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { mended, withSource } from "../snapshot/backup-source.js";
+import { mended, readingOf, withSource } from "../snapshot/backup-source.js";
 import { printableLine } from "../sql/printable.js";
 import { openRestored } from "../sql/restore.js";
 import { ShellError } from "../sql/shell/answers.js";
@@ -39,12 +42,18 @@ export async function runCopyBack(command: Command, backup: string): Promise<voi
     line.end();
     console.log(reportText(report, flags.apply === true));
   };
+  const warnOfOrigin = async (file: string, ofCluster: readonly string[]): Promise<void> => {
+    const warning = originWarning(await marksInFile(file, readingOf(command)), ofCluster);
+    if (warning !== null) console.log(warning);
+  };
   try {
     if (prefix !== undefined) {
       await withConnection(flags, (cluster) =>
         mended(backup, () =>
-          withSource(command, backup, (file) =>
-            copyKeys(file, cluster, { ...flags, prefix, onProgress }).then(print),
+          withSource(command, backup, async (file) => {
+            await warnOfOrigin(file, await marksOfServer(cluster));
+            print(await copyKeys(file, cluster, { ...flags, prefix, onProgress }));
+          },
           ),
         ),
       );
@@ -53,8 +62,12 @@ export async function runCopyBack(command: Command, backup: string): Promise<voi
         throw new UsageError(
           "--to must be a URL that begins with http:// or https://. A program gets one with database.listen()",
         );
+      const inspect = async (file: string): Promise<void> => {
+        const token = readToken(givenSettings(command).get("token-file")?.text);
+        await warnOfOrigin(file, await marksOfDatabase(to, token, flags.cacert));
+      };
       await withReplica(command, to, new AbortController().signal, (live) =>
-        withRestored(command, backup, (old) =>
+        withRestored(command, backup, inspect, (old) =>
           copyRows(old, live, { ...flags, tables, onProgress }).then(print),
         ),
       );
@@ -76,10 +89,11 @@ export async function runCopyBack(command: Command, backup: string): Promise<voi
 function withRestored(
   command: Command,
   backup: string,
+  inspect: (file: string) => Promise<void>,
   use: (copy: Connection) => Promise<void>,
 ): Promise<void> {
   return withTemporaryFile(async (dataDir) => {
-    const database = await openRestored(command, backup, dataDir);
+    const database = await openRestored(command, backup, dataDir, inspect);
     await use(new Connection(localTransport(database.fetch))).finally(() => database.close());
   });
 }

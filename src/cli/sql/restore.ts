@@ -33,11 +33,12 @@ export async function restore(command: Command, backup: string, dataDir: string)
   );
 }
 
-/** Resolves when the database is ready. Its statements have no time limit. */
+/** Resolves when the database is ready. Its statements have no time limit. `inspect` gets the plain file. */
 export async function openRestored(
   command: Command,
   backup: string,
   dataDir: string,
+  inspect?: (file: string) => Promise<void>,
 ): Promise<ReplicatedDatabase> {
   let database: ReplicatedDatabase | undefined;
   try {
@@ -49,6 +50,7 @@ export async function openRestored(
           if (code !== "STOPPED") console.error(`Warning: ${printable(text)}`);
         });
         await database.ready();
+        await inspect?.(restore);
         return database;
       }),
     );

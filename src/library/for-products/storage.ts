@@ -2,6 +2,7 @@
 
 export { NodeMedium } from "../node/backup/medium.js";
 export { foundingSeriesOf, parseBackupName } from "../node/backup/names.js";
+export { marksOfCluster } from "../node/backup/origin.js";
 export type { Reading } from "../node/backup/places.js";
 export type { BackupFormat, BackupOwner, BackupPlan } from "../node/backup/plan.js";
 export { type Directory, ScheduledBackups } from "../node/backup/scheduled-backups.js";

@@ -38,6 +38,7 @@ import { limitsMethods } from "./services/limits-service.js";
 import { lockMethods } from "./services/lock-service.js";
 import { maintenanceMethods } from "./services/maintenance-service.js";
 import { migrationMethods } from "./services/migration-service.js";
+import { originMethods } from "./services/origin-service.js";
 import { quorumsMethods } from "./services/quorums-service.js";
 import { SessionKeeper } from "./services/session-keeper.js";
 import { sessionMethods } from "./services/session-service.js";
@@ -177,6 +178,7 @@ export function startEtcdApi(options: ApiOptions): EtcdApi {
     ...quorumsMethods(replica),
     ...leaderMethods(replica, (id) => headers.memberId(id)),
     ...limitsMethods(replica, store, keeper),
+    ...originMethods(replica),
     ...migrationMethods(replica, store, keeper),
     ...leases.methods(),
     ...lockMethods(store, queue),

@@ -6,6 +6,8 @@ export const CONNECTION_PATH = "/synod/connection";
 export const SIGNAL_PATH = "/synod/signal";
 /** Server-sent events, for the tables in the query's parameters `table`. */
 export const WATCH_PATH = "/synod/watch";
+/** Answers with the `marks` that tell this cluster from any other. Releases before 0.8.0 lack it. */
+export const ORIGIN_PATH = "/synod/origin";
 export const CHANGE_LINE = "event: change\n";
 export const CHANGE_EVENT = `${CHANGE_LINE}data: {}\n\n`;
 /** A watch sends this comment whenever its replica has confirmed that it misses no commit. */

@@ -19,6 +19,7 @@ export interface SomeReplica
     | "hasMachine"
     | "failure"
     | "fenceReason"
+    | "firstDiskIds"
     | "incarnation"
     | "isClosing"
     | "isOpen"

@@ -71,7 +71,10 @@ export async function copyKeys(file: string, cluster: Cluster, options: KeyOptio
     );
   }
   const notes = countOf(groups, "differs") > 0 ? ["--overwrite replaces the keys that differ."] : [];
-  return { unit: "key", groups: groups.filter(({ count }) => count > 0), createdTables: [], notes };
+  const overwritten = countOf(groups, "overwrite");
+  const warnings =
+    overwritten > 0 ? [`--overwrite replaces the live values of ${counted(overwritten, "key")}.`] : [];
+  return { unit: "key", groups: groups.filter(({ count }) => count > 0), createdTables: [], warnings, notes };
 }
 
 async function* batchesOf(keys: AsyncIterable<KeyValue>, maxKeys: number): AsyncIterable<KeyValue[]> {

@@ -1,4 +1,5 @@
 // Random schemas, mistakes, later writes and writes just before the lock, against an oracle. `SEED` picks the runs.
+
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { SEED } from "../../../../test/support/seeded.js";
@@ -6,6 +7,7 @@ import { Dice } from "../../../../verify/dice.js";
 import { quoted } from "../../../sql/text/quoted.js";
 import { countOf } from "../report.js";
 import { type TestDatabase, TestDatabases } from "./databases-for-tests.js";
+import { assertIntact, emptying, rebuilding } from "./indexes-for-tests.js";
 import { type Contents, expectedContents, type Row } from "./oracle-for-tests.js";
 import {
   type DrawnTable,
@@ -20,7 +22,7 @@ import {
 
 const RUNS = 12;
 const SCHEMA = "SELECT name, sql FROM sqlite_schema WHERE name <> 'sqlite_sequence' ORDER BY name";
-const TRIGGERED = "SELECT count(*), (SELECT count(*) FROM search) FROM audit";
+const TRIGGERED = "SELECT count(*) FROM audit";
 
 async function tryWrite(database: TestDatabase, sql: string): Promise<void> {
   const { error } = await database.attempt(sql);
@@ -87,8 +89,11 @@ async function run(dice: Dice, databases: TestDatabases): Promise<void> {
       );
   }
   const schema = await live.run(SCHEMA);
+  for (const { search } of tables) await live.run(rebuilding(search));
   if (isDropped)
-    await live.run(`PRAGMA foreign_keys = OFF; DROP TABLE ${quoted(victim.name)}; PRAGMA foreign_keys = ON`);
+    await live.run(
+      `PRAGMA foreign_keys = OFF; DROP TABLE ${quoted(victim.name)}; PRAGMA foreign_keys = ON; ${emptying(victim.search)}`,
+    );
 
   const named = tables.filter((table) => table === victim || dice.chance(0.3));
   const options = {
@@ -120,6 +125,8 @@ async function run(dice: Dice, databases: TestDatabases): Promise<void> {
     options,
     databases.racing(async () => {
       await writeSome(races);
+      for (const { search } of isDropped ? tables.filter((one) => one !== victim) : tables)
+        await live.run(rebuilding(search));
       locked = await contentsOf(live, tables);
       triggered = await live.text(TRIGGERED);
     }),
@@ -129,6 +136,7 @@ async function run(dice: Dice, databases: TestDatabases): Promise<void> {
   assert.equal(countOf(report.groups, "insert"), after.length - linesOf(locked).length);
   assert.equal(await live.text(TRIGGERED), triggered);
   assert.deepEqual(await live.run(SCHEMA), schema);
+  for (const { search } of tables) await assertIntact(live, search);
   // Dropping a table has left orphans, of which some may never have been in the backup.
   const orphans = await live.run("PRAGMA foreign_key_check");
   assert.deepEqual(

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, test } from "node:test";
 import type { Transport } from "../../sql/shell/transport.js";
-import type { Report } from "../report.js";
+import { type Report, reportText } from "../report.js";
 import { TestDatabases } from "./databases-for-tests.js";
 import type { RowOptions } from "./options.js";
 
@@ -29,7 +29,8 @@ function all(table: string): Promise<string> {
 }
 
 async function notesOf(options: Partial<RowOptions>): Promise<string> {
-  return (await databases.copy(options)).notes.join("\n");
+  const { warnings, notes } = await databases.copy(options);
+  return [...warnings, ...notes].join("\n");
 }
 
 function verdictsIn({ groups }: Report): string[] {
@@ -211,21 +212,66 @@ test("columns may have the names that the command's own SQL uses", async () => {
   assert.equal(await live.text("SELECT old.image, selected.number FROM old, selected"), "1,7 2,7 2,7");
 });
 
-test("full-text indexes are mended as the notes say", async () => {
+const POSTS = "CREATE TABLE t (id INTEGER PRIMARY KEY, body, begin); CREATE TABLE log (what);";
+const LEARN = "INSERT INTO search (rowid, body) VALUES (new.id, new.body);";
+const ROWS = "INSERT INTO t VALUES (1, 'red', 1), (2, 'red', 0);";
+const T = { tables: ["t"] };
+
+function found(): Promise<string> {
+  return live.text("SELECT rowid FROM search('red')");
+}
+
+test("copy-back skips the index: only the statements that maintain it run, and what they leave out stays out", async () => {
   await given(
-    `CREATE TABLE t (id TEXT PRIMARY KEY, body); CREATE VIRTUAL TABLE own USING fts5(body);
-    CREATE VIRTUAL TABLE "ex ternal" USING fts5(body, content = t);
-    CREATE TRIGGER a AFTER INSERT ON t BEGIN INSERT INTO own (rowid, body) VALUES (new.rowid, new.body); END;
-    INSERT INTO t VALUES ('x', 'red'), ('y', 'blue')`,
-    "DELETE FROM t WHERE id = 'x'; DELETE FROM own WHERE rowid = 1",
+    `${POSTS} CREATE VIRTUAL TABLE search USING fts5(body, content = t, content_rowid = id);
+    CREATE TRIGGER a AFTER INSERT ON t WHEN new.begin BEGIN /* ; */ INSERT OR IGNORE INTO "log" VALUES (';'); -- END;
+      ${LEARN} UPDATE OR FAIL log SET what = CASE WHEN 1 THEN 'x' END; END;
+    CREATE TRIGGER b AFTER DELETE ON t WHEN old.begin
+      BEGIN INSERT INTO search (search, rowid, body) VALUES ('delete', old.id, old.body); END; ${ROWS}`,
+    "DELETE FROM t; DELETE FROM log",
   );
-  const notes = (await databases.copy({ tables: ["t"] })).notes.join("\n");
-  assert.match(notes, /can fail as "malformed"/);
-  await live.run(/INSERT .*/.exec(notes)![0]);
-  await databases.copy({ tables: [/--table (.*)/.exec(notes)![1]!] });
-  for (const index of ["own", '"ex ternal"'])
-    assert.equal(await live.text(`SELECT id FROM t WHERE rowid IN (SELECT rowid FROM ${index}('red'))`), "x");
-  await assert.rejects(databases.copy({ tables: ["ex ternal"] }), /name the table that has its data/);
+  await databases.copy(T);
+  assert.deepEqual([await found(), await all("log")], ["1", ""]);
+  await assert.rejects(databases.copy({ tables: ["search"] }), /name the table that has its data/);
+  await live.run("DROP TABLE t; DROP TABLE search");
+  await assert.rejects(databases.copy(T), /writes to search, .* first run: CREATE VIRTUAL TABLE search/);
+});
+
+test("an index without triggers is rebuilt, unless it leaves rows out", async () => {
+  await given(
+    `${POSTS} CREATE VIRTUAL TABLE search USING fts5(body, content = t, content_rowid = id); ${ROWS}`,
+    "DELETE FROM t WHERE id = 1",
+  );
+  await assert.rejects(databases.copy(T), /make rows searchable.*Nothing was changed/);
+  await live.run("INSERT INTO search (search) VALUES ('rebuild')");
+  assert.match(await notesOf(T), /search is rebuilt/);
+  assert.equal(await found(), "1 2");
+});
+
+test("an index gets no entry twice, and none from half a trigger", async () => {
+  const schema = `${POSTS} CREATE VIRTUAL TABLE search USING fts5(body);`;
+  await given(`${schema} CREATE TRIGGER a AFTER INSERT ON t BEGIN ${LEARN} END; ${ROWS}`, "DELETE FROM t");
+  assert.match(await notesOf(T), /should still have the copied rows.*--table search/);
+  await live.run("DROP TABLE t");
+  await assert.rejects(databases.copy(T), /entries of the dropped table t.*--table search/);
+  await databases.copy({ tables: ["t", "search"] });
+  assert.equal(await found(), "1 2");
+  await given(
+    `${schema} CREATE TRIGGER a AFTER INSERT ON t BEGIN INSERT INTO log VALUES (new.id);
+      INSERT INTO search (rowid, body) VALUES (last_insert_rowid(), new.body); END;
+    CREATE TRIGGER b AFTER DELETE ON t BEGIN DELETE FROM search WHERE rowid = old.id; END; ${ROWS}`,
+    "DELETE FROM t",
+  );
+  await assert.rejects(databases.copy(T), /without its other statements: add --triggers/);
+});
+
+test("a plan begins with the columns that --overwrite changes", async () => {
+  await given(POSTS + ROWS, "DELETE FROM t WHERE id = 1; UPDATE t SET body = 'blue'");
+  const plan = await databases.copy({ ...OVERWRITE, trustIds: ["t"], apply: false });
+  assert.match(
+    reportText(plan, false),
+    /^Warning: --overwrite changes these columns in 1 row of t: body\.\n\nt: 1 row to overwrite\n/,
+  );
 });
 
 test("a table without a key is counted across scans, and large rows fit", async () => {

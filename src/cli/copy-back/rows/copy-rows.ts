@@ -1,19 +1,21 @@
 // Copies rows from a backup into a live database. It stages and compares them without the write lock. With the lock,
 // it checks them again, which can only take rows out of the plan, and writes the rest in one transaction.
+
 import { CommandFailed } from "../../failures.js";
 import { ShellError } from "../../sql/shell/answers.js";
 import type { Connection } from "../../sql/shell/connection.js";
-import { type Group, hasChanges, type Report } from "../report.js";
+import { countOf, type Group, hasChanges, type Report } from "../report.js";
 import { Catalog } from "./catalog.js";
 import { Comparison, type Staged } from "./comparison.js";
+import { checkUpkeep } from "./full-text.js";
 import { countLiveChildren } from "./live-children.js";
-import { notesOf } from "./notes.js";
+import { notesOf, warningsOf } from "./notes.js";
 import { Obstacles } from "./obstacles.js";
 import type { RowOptions } from "./options.js";
 import { checkPlan, type Plan } from "./plan.js";
 import { Session } from "./session.js";
-import { readSchema, schemaVersionOf } from "./tables.js";
-import { commit, creationsOf, writeRows } from "./writing.js";
+import { type Column, readSchema, schemaVersionOf, type Table } from "./tables.js";
+import { commit, creationsOf, differingColumns, writeRows } from "./writing.js";
 
 /** Each round reads all staged rows, while other writers wait. */
 const MAX_LOCKED_ROUNDS = 20;
@@ -30,6 +32,7 @@ export async function copyRows(from: Connection, to: Connection, options: RowOpt
 async function copy(backup: Session, live: Session, options: RowOptions): Promise<Report> {
   const plan = await makePlan(backup, live, options);
   checkPlan(plan);
+  await checkUpkeep(plan, live);
   const report = reportOf(plan);
   if (!options.apply || !hasChanges(report)) return report;
   const creations = await creationsOf(plan, backup);
@@ -55,7 +58,7 @@ async function makePlan(backup: Session, live: Session, options: RowOptions): Pr
   options.onProgress({ text: "checking constraints" });
   await obstacles.excludeBlocked();
   const liveChildren = options.overwrite ? await countLiveChildren(catalog, staged) : new Map();
-  return { options, catalog, staged, obstacles, liveChildren, groups: await groupsOf(staged, options) };
+  return { options, catalog, staged, obstacles, liveChildren, ...(await findingsOf(staged, options)) };
 }
 
 async function checkedAgain(live: Session, plan: Plan): Promise<Plan> {
@@ -65,18 +68,32 @@ async function checkedAgain(live: Session, plan: Plan): Promise<Plan> {
   let excluded = 0;
   for (const staging of staged.values()) excluded += await staging.markChanged();
   excluded += await obstacles.excludeBlocked(MAX_LOCKED_ROUNDS);
-  return excluded === 0 ? plan : { ...plan, groups: await groupsOf(staged, options) };
+  return excluded === 0 ? plan : { ...plan, ...(await findingsOf(staged, options)) };
 }
 
-async function groupsOf(staged: Staged, { list }: RowOptions): Promise<Group[]> {
+async function findingsOf(
+  staged: Staged,
+  { list }: RowOptions,
+): Promise<Pick<Plan, "groups" | "changedColumns">> {
   const groups: Group[] = [];
-  for (const staging of staged.values()) groups.push(...(await staging.groups(list)));
-  return groups;
+  const changedColumns = new Map<Table, Column[]>();
+  for (const [table, staging] of staged) {
+    const ofTable = await staging.groups(list);
+    groups.push(...ofTable);
+    if (countOf(ofTable, "overwrite") > 0) changedColumns.set(table, await differingColumns(staging));
+  }
+  return { groups, changedColumns };
 }
 
 function reportOf(plan: Plan): Report {
   const createdTables = plan.catalog.dropped.map(({ name }) => name);
-  return { unit: "row", groups: plan.groups, createdTables, notes: notesOf(plan) };
+  return {
+    unit: "row",
+    groups: plan.groups,
+    createdTables,
+    warnings: warningsOf(plan),
+    notes: notesOf(plan),
+  };
 }
 
 function explained(error: unknown, { apply, triggers }: RowOptions): unknown {

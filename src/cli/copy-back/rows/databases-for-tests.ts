@@ -10,7 +10,7 @@ import type { Report } from "../report.js";
 import { copyRows } from "./copy-rows.js";
 import type { RowOptions } from "./options.js";
 
-const NEVER = new AbortController().signal;
+const never = (): AbortSignal => new AbortController().signal;
 
 export class TestDatabase {
   readonly #database = openDatabase({ dataDir: ":memory:" });
@@ -20,7 +20,7 @@ export class TestDatabase {
   attempt(script: string): Promise<Ran> {
     return this.#connection.run(
       [...statementsOf(script)].map((sql) => ({ sql })),
-      NEVER,
+      never(),
     );
   }
 

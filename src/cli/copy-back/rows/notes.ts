@@ -1,19 +1,32 @@
-// What an operator must know about a plan besides its rows: what it leaves undone, and how to do that.
+// What an operator must know about a plan besides its rows: what could harm, what it leaves undone, and how to do that.
 import { shellWord } from "../../../base/shell-words.js";
 import { quoted } from "../../../sql/text/quoted.js";
 import { counted } from "../../format/counted.js";
-import { mentions } from "./definitions.js";
+import { indexesWith, upkeepOf } from "./full-text.js";
 import { type Plan, rowsIn, writtenTables } from "./plan.js";
 import { isSameName, named, type Table } from "./tables.js";
+
+/** How the plan could harm live data. */
+export function warningsOf(plan: Plan): string[] {
+  const tables = writtenTables(plan);
+  return [
+    ...tables.flatMap((table) => overwriteWarnings(plan, table)),
+    ...tables.flatMap((table) => [keyWarnings, triggerWarnings].flatMap((of) => of(plan, table))),
+    ...indexesWith(upkeepOf(plan), "rebuild").map(
+      ({ name }) => `The full-text index ${name} is rebuilt from all its content, while other writers wait.`,
+    ),
+  ];
+}
 
 export function notesOf(plan: Plan): string[] {
   const notes = [
     ...[...plan.staged.keys()].flatMap((table) =>
-      [conflictNotes, overwriteNotes, cascadeNotes].flatMap((of) => of(plan, table)),
+      [conflictNotes, cascadeNotes].flatMap((of) => of(plan, table)),
     ),
     ...writtenTables(plan).flatMap((table) =>
-      [columnNotes, childNotes, triggerNotes, searchNotes].flatMap((of) => of(plan, table)),
+      [columnNotes, childNotes, triggerNotes].flatMap((of) => of(plan, table)),
     ),
+    ...searchNotes(plan),
   ];
   return [...new Set(notes)];
 }
@@ -42,13 +55,17 @@ function conflictNotes(plan: Plan, table: Table): string[] {
   return notes;
 }
 
-function overwriteNotes(plan: Plan, table: Table): string[] {
+function overwriteWarnings(plan: Plan, table: Table): string[] {
   const { foreignKeys, trusted } = plan.catalog;
-  if (rowsIn(plan, table, "overwrite") === 0 || trusted.includes(table)) return [];
-  const notes = [
+  const changed = plan.changedColumns.get(table);
+  if (changed === undefined) return [];
+  const rows = counted(rowsIn(plan, table, "overwrite"), "row");
+  const notes = [`--overwrite changes these columns in ${rows} of ${table.name}: ${namesOf(changed)}.`];
+  if (trusted.includes(table)) return notes;
+  notes.push(
     `Rows of ${table.name} that differ may be new ones with reused ids, which --overwrite destroys. ` +
       "Leave those out with --where.",
-  ];
+  );
   for (const foreignKey of foreignKeys.filter(({ parent }) => parent === table)) {
     const { child, columns, onDelete } = foreignKey;
     const count = plan.liveChildren.get(foreignKey) ?? 0;
@@ -84,18 +101,22 @@ function cascadeNotes(plan: Plan, table: Table): string[] {
   });
 }
 
+function keyWarnings({ staged }: Plan, table: Table): string[] {
+  const { key, isDropped } = staged.get(table)!.match;
+  if (key !== null || isDropped) return [];
+  return [
+    `${table.name} has no usable key, so a row that was updated counts as missing, ` +
+      "and comes back beside its new version.",
+  ];
+}
+
 function columnNotes({ staged }: Plan, table: Table): string[] {
-  const { old, key, isDropped } = staged.get(table)!.match;
+  const { old } = staged.get(table)!.match;
   const onlyIn = (one: Table, other: Table): string =>
     namesOf(one.columns.filter(({ name, isGenerated }) => !isGenerated && !named(other.columns, name)));
   const added = onlyIn(table, old);
   const dropped = onlyIn(old, table);
   const notes: string[] = [];
-  if (key === null && !isDropped)
-    notes.push(
-      `${table.name} has no usable key, so a row that was updated counts as missing, ` +
-        "and comes back beside its new version.",
-    );
   if (added !== "") notes.push(`Copied rows of ${table.name} get the defaults of its new columns: ${added}.`);
   if (dropped !== "") notes.push(`Columns that ${table.name} no longer has are not copied: ${dropped}.`);
   return notes;
@@ -126,37 +147,25 @@ function childNotes(plan: Plan, table: Table): string[] {
   });
 }
 
-function triggerNotes({ catalog, options }: Plan, table: Table): string[] {
+function triggerWarnings({ catalog, options }: Plan, table: Table): string[] {
   const triggers = namesOf(catalog.objectsOf(table, "trigger"));
-  if (triggers === "") return [];
-  const effect = options.triggers
-    ? "fire, and may change or delete other rows"
-    : "do not fire without --triggers";
-  return [`The triggers of ${table.name} ${effect}: ${triggers}.`];
+  if (triggers === "" || !options.triggers) return [];
+  return [`The triggers of ${table.name} fire, and may change or delete other rows: ${triggers}.`];
 }
 
-function searchNotes({ catalog, options }: Plan, table: Table): string[] {
-  const { objects } = catalog.live;
-  // It grows by the views that show the table, also through other views.
-  const sources = new Set<{ readonly name: string }>([table]);
-  for (const { name } of sources)
-    for (const view of objects) if (view.type === "view" && mentions(view.sql, name)) sources.add(view);
-  return objects
-    .filter(({ module }) => module === "fts5")
-    .flatMap((index) => {
-      const { name, content } = index;
-      const hasTrigger = catalog.objectsOf(table, "trigger").some(({ sql }) => mentions(sql, name));
-      const isStale = hasTrigger
-        ? !options.triggers
-        : content !== null && named([...sources], content) !== undefined;
-      if (!isStale || named(catalog.chosen, name)) return [];
-      const start = `The full-text index ${name} does not get these rows`;
-      if (content === null) return `${start}. Mend it by copying it too: ${flagFor(index)}`;
-      if (content === "")
-        return `${start}, and has no text to be rebuilt from. Use --triggers, or insert them yourself.`;
-      return (
-        `${start}, and until it does, changing one can fail as "malformed". Mend it right after the copy: ` +
-        `INSERT INTO ${quoted(name)} (${quoted(name)}) VALUES ('rebuild');`
-      );
-    });
+function triggerNotes({ catalog, options }: Plan, table: Table): string[] {
+  const triggers = namesOf(catalog.objectsOf(table, "trigger"));
+  if (triggers === "" || options.triggers) return [];
+  return [
+    `The triggers of ${table.name} do not fire without --triggers, except to maintain full-text indexes: ${triggers}.`,
+  ];
+}
+
+function searchNotes(plan: Plan): string[] {
+  if (plan.options.triggers) return [];
+  return indexesWith(upkeepOf(plan), "keep").map(
+    (index) =>
+      `No trigger deletes from the full-text index ${index.name}, so it should still have the copied rows. ` +
+      `If your application has deleted them there too, add ${index.content === null ? flagFor(index) : "--triggers"}`,
+  );
 }

@@ -1,4 +1,5 @@
 // The result of a comparison, and what follows from it for each table.
+
 import { shellWord } from "../../../base/shell-words.js";
 import { CommandFailed } from "../../failures.js";
 import { countOf, type Group, type Verdict } from "../report.js";
@@ -6,7 +7,8 @@ import type { Catalog, ForeignKey } from "./catalog.js";
 import type { Staged } from "./comparison.js";
 import type { Obstacles } from "./obstacles.js";
 import type { RowOptions } from "./options.js";
-import { named, type Table } from "./tables.js";
+import { type Column, isSameName, named, type Table } from "./tables.js";
+import { parseTrigger } from "./triggers.js";
 
 const MIGRATE = "get an SQLite file with synod snapshot extract, migrate it, and copy back from that";
 
@@ -17,6 +19,8 @@ export interface Plan {
   readonly obstacles: Obstacles;
   /** How many live rows referred to overwritten ones at the comparison. */
   readonly liveChildren: ReadonlyMap<ForeignKey, number>;
+  /** For each table with rows to overwrite, the columns in which any of them differs. */
+  readonly changedColumns: ReadonlyMap<Table, readonly Column[]>;
   readonly groups: readonly Group[];
 }
 
@@ -45,6 +49,7 @@ export function writtenTables(plan: Plan): Table[] {
 /** Throws if the schema is certain to refuse the plan, or if it would not do what was asked. */
 export function checkPlan(plan: Plan): void {
   const { live, chosen, dropped } = plan.catalog;
+  for (const table of dropped) refuseBrokenTriggers(plan.catalog, table);
   for (const [table, { match }] of plan.staged) {
     if (rowsIn(plan, table, "insert") === 0) continue;
     refuseRenamedKeys(plan.catalog, table);
@@ -64,6 +69,20 @@ export function checkPlan(plan: Plan): void {
         `${table.name} refers to ${dangling.parent}, which does not exist: name that table too, with another --table`,
       );
   }
+}
+
+/** A trigger that writes to a missing table fails every statement that fires it. */
+function refuseBrokenTriggers(catalog: Catalog, table: Table): void {
+  const { backup, live, dropped } = catalog;
+  for (const { name, sql } of catalog.objectsOf(table, "trigger"))
+    for (const { target } of parseTrigger(sql).statements) {
+      const old = backup.objects.find((one) => one.type !== "trigger" && isSameName(one.name, target ?? ""));
+      if (old === undefined || named([...live.objects, ...dropped], old.name)) continue;
+      const wayOut = named(backup.tables, old.name)
+        ? `add --table ${shellWord(old.name)}`
+        : `first run: ${old.sql}`;
+      throw new CommandFailed(`the trigger ${name} writes to ${old.name}, which no longer exists: ${wayOut}`);
+    }
 }
 
 function refuseRenamedKeys(catalog: Catalog, table: Table): void {

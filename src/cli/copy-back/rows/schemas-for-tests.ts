@@ -1,6 +1,8 @@
 // Random schemas, and random writes to them. Values come from small sets, so that ids are reused and collide.
+
 import type { Dice } from "../../../../verify/dice.js";
 import { quoted } from "../../../sql/text/quoted.js";
+import { type DrawnIndex, drawIndex, indexDefinition, indexStatements } from "./indexes-for-tests.js";
 
 export interface DrawnTable {
   readonly name: string;
@@ -9,6 +11,8 @@ export interface DrawnTable {
   /** How the column `mail` is unique. All ways but `partial` ignore case, and that one leaves out 'm0'. */
   readonly unique: "no" | "REPLACE" | "IGNORE" | "expression" | "generated" | "partial";
   readonly references: DrawnReference[];
+  /** Of the column `mail`. */
+  readonly search: DrawnIndex;
 }
 
 export interface DrawnReference {
@@ -38,7 +42,7 @@ export function drawTables(dice: Dice): DrawnTable[] {
       "generated",
       "partial",
     ] as const);
-    return { name, kind, key: KEYS[kind], unique, references: [] };
+    return { name, kind, key: KEYS[kind], unique, references: [], search: drawIndex(dice, name) };
   });
   for (const table of tables) {
     for (const prefix of ["first", "second"]) {
@@ -51,17 +55,18 @@ export function drawTables(dice: Dice): DrawnTable[] {
   return tables;
 }
 
-/** Every trigger adds a row to `audit`. Some also keep a full-text index. */
+/** A trigger adds a row to `audit`, maintains a full-text index, or does both. */
 export function drawSchema(dice: Dice, tables: readonly DrawnTable[]): string {
   const parts = tables.flatMap((table, i) => [
     drawDefinition(dice, table),
     indexOf(table, i),
+    indexDefinition(table.search),
     drawTriggers(dice, table, i),
   ]);
-  return `CREATE TABLE audit (what); CREATE VIRTUAL TABLE search USING fts5(mail); ${parts.join("\n")}`;
+  return `CREATE TABLE audit (what); ${parts.join("\n")}`;
 }
 
-function drawDefinition(dice: Dice, { name, kind, unique, references }: DrawnTable): string {
+function drawDefinition(dice: Dice, { name, kind, unique, references, search }: DrawnTable): string {
   const isStrict = dice.chance(0.3);
   const onConflict = dice.pick(["", "ON CONFLICT REPLACE", "ON CONFLICT IGNORE"]);
   const parts = {
@@ -85,7 +90,8 @@ function drawDefinition(dice: Dice, { name, kind, unique, references }: DrawnTab
     parts.push(`FOREIGN KEY (${columns}) REFERENCES ${target} ON DELETE ${onDelete}`);
   }
   const options = isStrict ? ["STRICT"] : [];
-  if (kind !== "none" && kind !== "counted" && dice.chance(0.4)) options.push("WITHOUT ROWID");
+  if (kind !== "none" && kind !== "counted" && search.kind === "none" && dice.chance(0.4))
+    options.push("WITHOUT ROWID");
   return `CREATE TABLE ${quoted(name)} (${parts.join(", ")}) ${options};`;
 }
 
@@ -96,15 +102,14 @@ function indexOf({ name, unique }: DrawnTable, number: number): string {
   return unique === "generated" ? `${start} (loud);` : "";
 }
 
-function drawTriggers(dice: Dice, { name }: DrawnTable, number: number): string {
-  const indexing = dice.pick(["", "INSERT INTO search VALUES (new.mail);"]);
-  return ["INSERT", "UPDATE"]
-    .filter(() => dice.chance(0.5))
-    .map(
-      (event) => `CREATE TRIGGER on_${event}${number} AFTER ${event} ON ${quoted(name)}
-      BEGIN INSERT INTO audit VALUES (${number}); ${indexing} END;`,
-    )
-    .join("");
+function drawTriggers(dice: Dice, { name, search }: DrawnTable, number: number): string {
+  const triggers = (["INSERT", "UPDATE", "DELETE"] as const).map((event) => {
+    const audit = dice.chance(0.5) ? `INSERT INTO audit VALUES (${number});` : "";
+    const indexing = indexStatements(search, event);
+    const body = dice.chance(0.5) ? audit + indexing : indexing + audit;
+    return body && `CREATE TRIGGER on_${event}${number} AFTER ${event} ON ${quoted(name)} BEGIN ${body} END;`;
+  });
+  return triggers.join("");
 }
 
 function drawKey(dice: Dice, { kind }: DrawnTable): string[] {

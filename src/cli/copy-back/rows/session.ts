@@ -4,8 +4,8 @@ import type { Rows, ShellError } from "../../sql/shell/answers.js";
 import type { Connection, Statement } from "../../sql/shell/connection.js";
 
 const PING_MS = 10_000;
-/** A signal ends the process, and the replica then rolls back. */
-const NEVER = new AbortController().signal;
+/** A signal ends the process, and the replica then rolls back. A shared one would collect every request's listener. */
+const never = (): AbortSignal => new AbortController().signal;
 const MARKER = "temp._synod_session";
 /** Fails on any other stream, and so keeps the rest of its request from running. */
 const PROBE: Statement = { sql: `SELECT 1 FROM ${MARKER}` };
@@ -21,7 +21,7 @@ export class Session {
 
   /** Afterwards, it rolls back an open transaction and drops the temporary tables. */
   static async during<T>(connection: Connection, work: (session: Session) => Promise<T>): Promise<T> {
-    await connection.rows({ sql: `CREATE TABLE ${MARKER} (unused)` }, NEVER);
+    await connection.rows({ sql: `CREATE TABLE ${MARKER} (unused)` }, never());
     const session = new Session(connection);
     const timer = setInterval(() => session.#keepAlive(), PING_MS);
     try {
@@ -57,7 +57,7 @@ export class Session {
     this.#isBusy = true;
     const pingError = await this.#ping;
     if (pingError !== null) throw pingError;
-    const { results, error } = await this.#connection.run(statements, NEVER);
+    const { results, error } = await this.#connection.run(statements, never());
     this.#isBusy = false;
     if (error !== null) throw error;
     return results;
@@ -65,6 +65,6 @@ export class Session {
 
   #keepAlive(): void {
     if (this.#isBusy) return;
-    this.#ping = this.#ping.then(async (error) => error ?? (await this.#connection.run([], NEVER)).error);
+    this.#ping = this.#ping.then(async (error) => error ?? (await this.#connection.run([], never())).error);
   }
 }

@@ -1,5 +1,6 @@
 // The only statements that change the live database. They run in one transaction, with foreign keys checked at its end.
-// Rule: none deletes a row, and no action of a foreign key changes one.
+// Rule: none deletes a row, except from a full-text index, and no action of a foreign key changes one.
+
 import { quoted } from "../../../sql/text/quoted.js";
 import { CommandFailed } from "../../failures.js";
 import { counted } from "../../format/counted.js";
@@ -7,6 +8,7 @@ import { ShellError } from "../../sql/shell/answers.js";
 import { literal } from "../../sql/shell/literals.js";
 import { hasConflictClause, mentions } from "./definitions.js";
 import { haveSameKey, imageOf, inMain, valuesOf } from "./expressions.js";
+import { clearingsOf, commandFor, indexesWith, indexTriggersOf, upkeepOf } from "./full-text.js";
 import { type Plan, rowsIn, writtenTables } from "./plan.js";
 import type { Span } from "./selection.js";
 import type { Session } from "./session.js";
@@ -41,9 +43,14 @@ export async function writeRows(live: Session, plan: Plan): Promise<void> {
   const tables = writtenTables(plan);
   // SQL cannot turn triggers off. Nobody else sees that they are gone, since they are back before the commit.
   const silenced = options.triggers ? [] : tables.flatMap((table) => catalog.objectsOf(table, "trigger"));
+  const upkeep = upkeepOf(plan);
+  const standIns = options.triggers ? [] : tables.flatMap((table) => indexTriggersOf(plan, upkeep, table));
+  const dropping = ({ name }: { readonly name: string }): string => `DROP TRIGGER main.${quoted(name)}`;
   await live.run([
     "PRAGMA defer_foreign_keys = ON",
-    ...silenced.map(({ name }) => `DROP TRIGGER main.${quoted(name)}`),
+    ...silenced.map(dropping),
+    ...standIns.map(({ sql }) => sql),
+    ...clearingsOf(upkeep),
   ]);
   // This comes first, because it may free unique values.
   const overwritten = tables.filter((table) => rowsIn(plan, table, "overwrite") > 0);
@@ -60,7 +67,11 @@ export async function writeRows(live: Session, plan: Plan): Promise<void> {
         `a trigger changes the copied rows of ${table.name}, which has no usable key, ` +
           "so a second run would copy them again: leave out --triggers",
       );
-  await live.run(silenced.map(({ sql }) => sql));
+  await live.run([
+    ...indexesWith(upkeep, "rebuild").map((index) => commandFor(index, "rebuild")),
+    ...standIns.map(dropping),
+    ...silenced.map(({ sql }) => sql),
+  ]);
 }
 
 /**
@@ -192,7 +203,7 @@ function waitingRows(
   );
 }
 
-async function differingColumns(staging: StagingTable): Promise<Column[]> {
+export async function differingColumns(staging: StagingTable): Promise<Column[]> {
   const { table, stored } = staging.match;
   const tests = stored.map(({ name }) => {
     const live = `${LIVE}.${quoted(name)}`;

@@ -1,8 +1,10 @@
 // What the clients of one token get on a port: Hrana, lasting connections on top of it, and watches.
+
 import type { CancelSignal } from "../../../base/cancel.js";
+import { marksOfCluster } from "../../../library/for-products/storage.js";
 import type { PortService } from "../../../sql/api/port.js";
 import type { Backend } from "../../../sql/hrana/backend.js";
-import { CONNECTION_PATH, SIGNAL_PATH } from "../../../sql/hrana/extensions.js";
+import { CONNECTION_PATH, ORIGIN_PATH, SIGNAL_PATH } from "../../../sql/hrana/extensions.js";
 import { HranaService, type HttpAnswer, type ServiceLimits } from "../../../sql/hrana/service.js";
 import { changeEvents } from "../../border/change-events.js";
 import { NEW_CONNECTION } from "../../engine/stream-values.js";
@@ -36,6 +38,8 @@ export class DatabasePortService extends HranaService implements PortService {
     gone?: CancelSignal,
     takesPieces = false,
   ): Promise<HttpAnswer> {
+    if (method === "GET" && path === ORIGIN_PATH)
+      return { status: 200, body: JSON.stringify({ marks: marksOfCluster(this.#context.replica) }) };
     if (path === CONNECTION_PATH)
       return super.answer(method, "/v3/pipeline", body, gone, takesPieces, this.#ofConnections);
     if (method !== "POST" || !path.startsWith(`${SIGNAL_PATH}/`))

@@ -107,6 +107,7 @@ const RULES = {
   "/synod.Leader/ChangePriority": ROOT,
   "/synod.Limits/Get": USER,
   "/synod.Limits/Change": ROOT,
+  "/synod.Origin/Get": USER,
   // The last step replaces the users, and whoever has sent it must still be able to learn its outcome.
   "/synod.Migration/Progress": OPEN,
   "/synod.Migration/Step": ROOT_HERE,
