@@ -1,5 +1,7 @@
 // The client: everything that a program does with a cluster.
+
 import { KVDefinition } from "../transport/proto/gen/rpc.js";
+import { withAbsolutePemPaths } from "../transport/tls/pem-source.js";
 import type { CallOptions } from "./api/call-options.js";
 import type { Client, ConnectOptions } from "./api/client.js";
 import type { Election } from "./api/election.js";
@@ -93,7 +95,7 @@ export function connectOn(host: ClientHost, options: ConnectOptions): Client {
     endpoints: list.map((each) => parseEndpoint(String(each), tls !== undefined)),
     keepsSpares: true,
     timeoutMs: Math.min(connectTimeoutMs, ATTEMPT_MS),
-    tls: tls ?? {},
+    tls: withAbsolutePemPaths(tls ?? {}),
     advice:
       tls?.cert === undefined
         ? "if it requires a client certificate, set tls.cert and tls.key"

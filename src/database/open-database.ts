@@ -2,7 +2,7 @@
 
 import { checkKnown } from "../base/known-options.js";
 import type { Administered } from "../library/for-products/admin.js";
-import { NodeClock } from "../library/for-products/files.js";
+import { NodeClock, withAbsolutePaths } from "../library/for-products/files.js";
 import { firstReadings, providersIn, queueChannel, withRegistry } from "../library/for-products/threads.js";
 import { setImmediate } from "../runtime/timers.js";
 import { attachFile } from "./blocks/sharing/attached-file.js";
@@ -51,7 +51,7 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     const database: Record<keyof ReplicatedDatabase, unknown> = standIn();
     return database as ReplicatedDatabase;
   }
-  const { sql, rest } = splitOptions(withRegistry(options));
+  const { sql, rest } = splitOptions(withRegistry(withAbsolutePaths(options, IN_MEMORY)));
   // The methods of a network cannot go to another thread.
   const open = (): Opened<ReplicatedDatabase> =>
     start(rest, sql, rest.network ? startInThisThread : startInThread);

@@ -20,6 +20,7 @@ import {
   type ReplicaOptions,
 } from "./check-replica.js";
 import type { StateMachine } from "./machine/machine.js";
+import { withAbsolutePaths } from "./node/absolute-paths.js";
 import { assignBackupTurns } from "./node/backup/backup-turns.js";
 import { ledgerOf } from "./node/backup/ledger.js";
 import type { Ledger } from "./node/backup/ownership.js";
@@ -70,7 +71,7 @@ export function createReplica<
 export function createReplica<Command, Result, Query, Answer>(
   options: CreateReplicaOptions<Command, Result, Query, Answer>,
 ): EmbeddedReplica<Command, Result, Query, Answer> {
-  return createReplicaWith({ waitsForLock: true, reportsBlockedLoop: true }, options);
+  return createReplicaWith({ waitsForLock: true, reportsBlockedLoop: true }, withAbsolutePaths(options));
 }
 
 /** `createReplica` with options that programs do not have, such as a simulated platform. */

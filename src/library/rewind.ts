@@ -4,6 +4,7 @@ import { checkKnown } from "../base/known-options.js";
 import { claimMachine } from "./machine/claim.js";
 import { timeOfStamped } from "./machine/command-format.js";
 import type { StateMachine } from "./machine/machine.js";
+import { withAbsoluteRewindPaths } from "./node/absolute-paths.js";
 import type { MachineSource } from "./node/embedded-storage.js";
 import { shown } from "./node/option-values.js";
 import { checkMachine } from "./node/replica-options.js";
@@ -60,7 +61,15 @@ export async function rewind<Command, Result, Query, Answer>(
   options: RewindOptions<StateMachine<Command, Result, Query, Answer>>,
 ): Promise<Rewound> {
   checkKnown("rewind", options, OPTIONS);
-  const { from, to, machine: given, dataDir, identity, credentials, onProgress } = options;
+  const {
+    from,
+    to,
+    machine: given,
+    dataDir,
+    identity,
+    credentials,
+    onProgress,
+  } = withAbsoluteRewindPaths(options);
   for (const [name, path] of Object.entries({ from, to, dataDir: dataDir ?? ".", identity: identity ?? "." }))
     if (typeof path !== "string" || path === "")
       throw new TypeError(`${name} must be a path, not ${shown(path)}`);

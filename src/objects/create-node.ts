@@ -2,6 +2,7 @@
 
 import { checkKnown } from "../base/known-options.js";
 import { libraryWording } from "../library/for-products/errors.js";
+import { withAbsolutePaths } from "../library/for-products/files.js";
 import {
   checkReplica,
   NODE_PLATFORM,
@@ -80,7 +81,7 @@ export function createNode<Module = ObjectTypes>(options: ModuleNodeOptions): Ob
  */
 export function createNode<Types extends ObjectTypes>(options: NodeOptions<Types>): ObjectNode<Types>;
 export function createNode(options: NodeOptions<ObjectTypes> | ModuleNodeOptions): ObjectNode<ObjectTypes> {
-  return startNode({ waitsForLock: true, reportsBlockedLoop: true }, options);
+  return startNode({ waitsForLock: true, reportsBlockedLoop: true }, withAbsolutePaths(options));
 }
 
 export function startNode<Types extends ObjectTypes>(

@@ -303,6 +303,7 @@ export class Connection {
       checkSchemaFunctions(sql, conditions.barredFromSchema);
     if (writes && facts.droppedTable !== null && this.values.hasForeignKeys)
       checkDrop(this.handle, facts.droppedTable);
+    this.handle.engine.instance.localTime.forgetZone();
     execution.bind(prepared);
     const found = this.#forClient({ facts, conditions, prepared, reason: null }, () =>
       execution.collect(prepared),

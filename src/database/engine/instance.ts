@@ -1,6 +1,8 @@
 // One instance of SQLite's binary, loaded without its makers' JavaScript, and access to its memory. All its system
 // calls fail. Rule: never keep `bytes` or `view` across a call into SQLite, because growing the memory detaches them.
+
 import { outOfMemory } from "./codes.js";
+import { LocalTime } from "./local-time.js";
 import { type CApi, type Pointer, type WasmMemory, type WasmModule, wasm } from "./wasm.js";
 
 const PAGE_BYTES = 1 << 16;
@@ -23,6 +25,7 @@ export class Instance {
   readonly #memory: WasmMemory;
   bytes: Buffer;
   view: DataView;
+  readonly localTime: LocalTime = new LocalTime();
   /** If it is set, it is asked before the memory grows beyond its usual size. It never shrinks. */
   mayGrow: ((bytes: number) => boolean) | null = null;
 
@@ -46,7 +49,8 @@ export class Instance {
         this.setWords(count, [0]);
         this.setWords(size, [0]);
       },
-      _localtime_js: (seconds: bigint, fields: Pointer) => this.setWords(fields, localTimeOf(seconds)),
+      _localtime_js: (seconds: bigint, fields: Pointer) =>
+        this.setWords(fields, this.localTime.fieldsOf(seconds)),
     };
     const imports: Record<string, Record<string, unknown>> = {};
     for (const { module: group, name } of wasm.Module.imports(module)) {
@@ -121,13 +125,6 @@ export class Instance {
     table.set(index, adapter.exports.f);
     return index;
   }
-}
-
-/** The first fields of C's `struct tm`, which are all that SQLite reads. */
-function localTimeOf(seconds: bigint): number[] {
-  const time = new Date(1000 * Number(seconds));
-  const year = time.getFullYear() - 1900;
-  return [time.getSeconds(), time.getMinutes(), time.getHours(), time.getDate(), time.getMonth(), year];
 }
 
 /** A module that imports `f.f` and exports it as `f`, which gives a JavaScript function the type that C calls it by. */

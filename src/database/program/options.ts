@@ -85,7 +85,6 @@ export function checkReplicaOptions(options: OptionsOfReplica): Pick<Setup, "rep
     {},
     { ...options, ...(isLone && { id: 1, members: { 1: NO_ADDRESS } }), machine: machineOfOtherThread },
   );
-  // The program may change its working directory before the thread has started.
   const dataDir = options.dataDir === IN_MEMORY ? IN_MEMORY : resolve(options.dataDir);
   const lent = [...providersIn(options).keys()];
   const { backups, restore } = withProviders(

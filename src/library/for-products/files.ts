@@ -1,5 +1,6 @@
 // Helpers for a product's own files, ports and options. They load no replica, so worker threads can use them.
 
+export { withAbsolutePaths } from "../node/absolute-paths.js";
 export { announceLeftoversTo, deleteLeftoversOf, deletingAfter } from "../node/backup/leftovers.js";
 export {
   chunksOf,

@@ -1,8 +1,9 @@
 // `createDatabase`: a replica whose log has SQL, and which libSQL's clients can talk to.
 
-/// <reference lib="esnext.disposable" preserve="true" />
 import { checkKnown } from "../../base/known-options.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
+/// <reference lib="esnext.disposable" preserve="true" />
+import { withAbsolutePaths } from "../../library/for-products/files.js";
 import {
   checkReplica,
   embed,
@@ -53,7 +54,7 @@ export function createDatabase(options: DatabaseOptions): ReplicatedDatabase {
     busyTimeoutMs = 15_000,
     idleTransactionMs = 5000,
     ...rest
-  } = options;
+  } = withAbsolutePaths(options);
   checkDriver(driver);
   const timeouts = {
     busyTimeoutMs: wholeNumber("busyTimeoutMs", busyTimeoutMs, MAX_TIMER_MS),

@@ -1,4 +1,5 @@
 // `sqliteMachine`: named commands and queries on an SQLite database. The n-th migration leads to version n.
+import { basename, resolve } from "node:path";
 import { checkKnown } from "../../base/known-options.js";
 import { messageOf } from "../../base/thrown.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
@@ -97,7 +98,9 @@ export function sqliteMachine<
   const functions = new Map(
     Object.entries(options.functions ?? {}).map(([name, body]) => [name, forSql(name, body)]),
   );
-  const sqlite: Sqlite = { driver, extensions: [...extensions], functions };
+  // Each new connection loads them, perhaps in another working directory. The system searches for a plain name.
+  const paths = extensions.map((path) => (basename(path) === path ? path : resolve(path)));
+  const sqlite: Sqlite = { driver, extensions: paths, functions };
   let migrations: readonly Migration[];
   let durable: NamedDatabase;
   try {

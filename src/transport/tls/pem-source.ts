@@ -1,6 +1,7 @@
 // Reads certificates, keys and lists from files, which may change while the process runs, or from text.
 
 import { readFileSync, statSync } from "node:fs";
+import { resolve } from "node:path";
 import { asUtf8 } from "./as-utf8.js";
 import { CertificateError } from "./certificate-error.js";
 import type { PemSource } from "./peer-tls.js";
@@ -8,6 +9,18 @@ import type { PemSource } from "./peer-tls.js";
 /** Returns null if the source is text. */
 function pathOf(source: PemSource): string | null {
   return typeof source === "string" && !source.includes("-----BEGIN") ? source : null;
+}
+
+const PEM_OPTIONS = ["cert", "key", "ca", "crl", "clientCert", "clientKey"];
+
+/** The files are read again when they are renewed, and the working directory may have changed by then. */
+export function withAbsolutePemPaths<Tls>(tls: Tls): Tls {
+  if (typeof tls !== "object" || tls === null) return tls;
+  const paths = Object.entries(tls).flatMap(([name, source]) => {
+    const path = PEM_OPTIONS.includes(name) ? pathOf(source) : null;
+    return path === null || path === "" ? [] : [[name, resolve(path)]];
+  });
+  return paths.length === 0 ? tls : { ...tls, ...Object.fromEntries(paths) };
 }
 
 /** `what` describes the content, such as "the certificate". */

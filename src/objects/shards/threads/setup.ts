@@ -3,7 +3,7 @@
 
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
-import { type MessagePort, parentPort, Worker } from "node:worker_threads";
+import { type MessagePort, parentPort, SHARE_ENV, Worker } from "node:worker_threads";
 import { assert } from "../../../base/assert.js";
 import type { AgentCalls, ProductReport } from "../../../library/for-products/admin.js";
 import { NODE_PLATFORM, type OwnOptions } from "../../../library/for-products/replicas.js";
@@ -77,6 +77,8 @@ export function startThread(part: "hub" | "host", workerData: HubData | HostData
   // Workers inherit the process's flags, and `--input-type` forbids a file as the entry point.
   const source = encodeURIComponent(`import ${JSON.stringify(url)}`);
   return new Worker(new URL(`data:text/javascript,${source}`), {
+    // A copy would miss what the program changes later, such as renewed keys for backups.
+    env: SHARE_ENV,
     workerData,
     transferList: "ports" in workerData ? [...workerData.ports, workerData.leftovers] : [workerData.port],
   });
