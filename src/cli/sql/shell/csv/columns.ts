@@ -1,10 +1,12 @@
 // Which field of a CSV file goes into which column. Rule: no field with a value is dropped, unless SQLite computes it.
+
 import { quoted } from "../../../../sql/text/quoted.js";
 import { ShellError } from "../answers.js";
 import { literal } from "../literals.js";
 import type { Read } from "../table-rows.js";
 import type { ImportOptions } from "./options.js";
 import { atLine, type CsvRecord } from "./records.js";
+import type { FitsTable } from "./separator.js";
 import type { Column } from "./values.js";
 
 export interface Target {
@@ -41,6 +43,13 @@ export async function prepareTarget(read: Read, options: ImportOptions, first: C
     );
   });
   return { columns, isNew };
+}
+
+export async function tableFit(read: Read, { table, hasHeader }: ImportOptions): Promise<FitsTable> {
+  const all = await columnsOf(read, table);
+  if (!hasHeader) return (fields) => fields.length === all.filter(({ isGenerated }) => !isGenerated).length;
+  return (fields) =>
+    fields.every((field) => field.trim() === "" || all.some(({ name }) => isSame(name, field.trim())));
 }
 
 function isSame(a: string, b: string): boolean {

@@ -79,6 +79,26 @@ test("a mistake names its line and the way out, and leaves no row", async () => 
     ["code\n4.00638E+12", /all its digits/, "", "code INTEGER"],
     ["day\n01/02/2027", /needs the form 2027-01-31/, "", "day DATE"],
     ["day\n46389", /needs the form 2027-01-31/, "", "day DATE"],
+    ...[
+      "20270131",
+      "20270131140259",
+      "31012027",
+      "2027-31-01",
+      "2027-02-29",
+      "14:02",
+      "2027-01-31 25:00",
+    ].map((day) => [`day\n${day}`, /line 2: .*needs the form 2027-01-31/, "", "day DATE"] as const),
+    ["code\n89014103211118510720", /line 2: .*cannot keep so many digits/, "", "code INTEGER"],
+    ["code\n9007199254740993", /cannot keep so many digits/, "", "code REAL"],
+    ["sum\n1234567890.123456789012", /cannot keep so many digits/, "", "sum DECIMAL(38, 18)"],
+    ["code\n01234", /store that as a number/, "", "code STRING"],
+    ["a;1,5\nb;2,5", /could be separated by "," or ";".*--separator/, "--no-header"],
+    [
+      "id,boss\n1,2\n2,3",
+      /boss = 3 refers to no row of t/,
+      "",
+      "id INTEGER PRIMARY KEY, boss INT REFERENCES t",
+    ],
     ["Prices\nname,price", /t has no column "Prices", only name, price.*--skip/],
     ["name,Name\na,b", /two columns have the name/],
     [Buffer.from("name\nZoë\n", "latin1"), /not valid UTF-8 text.*--encoding windows-1252/],
@@ -93,6 +113,36 @@ test("a mistake names its line and the way out, and leaves no row", async () => 
   }
   await assert.rejects(imported("a,b\n1", "", ""), /1 of 2 fields/);
   await assert.rejects(rows(), /no such table/);
+});
+
+test("times and numbers read back as they were written", async () => {
+  const times = [
+    "2027-01-31 14:02:59+00",
+    "2027-01-31T19:32:59+0530",
+    "2027-01-31 14:02:59.5Z",
+    "1801404179",
+  ];
+  await imported(`at\n${times.join("\n")}`, "", "at TIMESTAMP");
+  assert.deepEqual(await connection.rows({ sql: "SELECT DISTINCT datetime(at, 'auto') FROM t" }, signal), [
+    ["2027-01-31 14:02:59"],
+  ]);
+  const columns = "a NUMERIC, b REAL, c BOOLEAN, d MONEY, e TIME";
+  assert.deepEqual(
+    await imported("a,b,c,d,e\n0.30000000000000004,0.33333333333333333333,f,1.50,14:02", "", columns),
+    [[0.1 + 0.2, 1 / 3, 0n, 1.5, "14:02"]],
+  );
+});
+
+test("the table or the other rows decide between two separators", async () => {
+  assert.deepEqual(await imported("a, b, c;d\n1, 2, 3;4", "", '"a, b, c", d'), [["1, 2, 3", "4"]]);
+  assert.deepEqual(await imported("a, b, c;d\n1;4", "", ""), [["1", "4"]]);
+});
+
+test("a row may refer to one that comes many statements later", async () => {
+  const staff = Array.from({ length: 1500 }, (_, i) => `${i + 1},1500`);
+  const columns = "id INTEGER PRIMARY KEY, boss INTEGER REFERENCES T";
+  assert.equal((await imported(`id,boss\n${staff.join("\n")}`, "", columns)).length, 1500);
+  assert.deepEqual(await connection.rows({ sql: "SELECT name FROM sqlite_schema" }, signal), [["t"]]);
 });
 
 test("in a transaction, it is a part of that", async () => {

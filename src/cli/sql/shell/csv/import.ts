@@ -1,12 +1,14 @@
 // `.import`: adds the rows of a CSV file to a table. Rule: it is one transaction, so an error leaves nothing behind.
+import type { Read } from "../table-rows.js";
+import { missingParent, withForwardReferences } from "./self-references.js";
 import { counted } from "../../../format/counted.js";
 import { printableLine } from "../../printable.js";
 import { ShellError } from "../answers.js";
 import type { Connection } from "../connection.js";
 import { insertInto } from "../formats.js";
-import { prepareTarget, type Target } from "./columns.js";
+import { prepareTarget, type Target, tableFit } from "./columns.js";
 import { type ImportOptions, importOptions } from "./options.js";
-import { atLine, type CsvRecord, withCsvFile } from "./records.js";
+import { atLine, type CsvFile, type CsvRecord, withCsvFile } from "./records.js";
 import { converterFor } from "./values.js";
 
 export interface ImportHost {
@@ -25,40 +27,61 @@ interface Row {
 /** Rows share a statement up to about so many characters, or so many rows. */
 const INSERT_LENGTH = 64 << 10;
 const INSERT_ROWS = 1000;
+const FOREIGN_KEY = "SQLITE_CONSTRAINT_FOREIGNKEY";
 
 /** Throws a `ShellError`. */
 export async function importCsv(host: ImportHost, args: readonly string[]): Promise<void> {
-  const { connection, signal } = host;
+  const read: Read = (sql) => host.connection.rows({ sql }, host.signal);
   const options = importOptions(args);
   const { file, table } = options;
   let summary = "";
-  await withCsvFile(options, async ({ separator, records }) => {
-    const first = await records.next();
+  await withCsvFile(options, await tableFit(read, options), async (csv) => {
+    const first = await csv.records.next();
     if (first.done === true) throw new ShellError(`${file} has no rows`);
-    await host.inTransaction(async () => {
-      const target = await prepareTarget((sql) => connection.rows({ sql }, signal), options, first.value);
-      const names = target.columns.flatMap((column) =>
-        column === null || column.isGenerated ? [] : column.name,
-      );
-      const start = insertInto(table, names);
-      const rowOf = rowMaker(target, options, separator);
-      const rows = options.hasHeader ? [] : [rowOf(first.value)];
-      let count = rows.length;
-      let length = 0;
-      for await (const record of records) {
-        const row = rowOf(record);
-        rows.push(row);
-        count += 1;
-        length += row.values.length;
-        if (length < INSERT_LENGTH && rows.length < INSERT_ROWS) continue;
-        await insert(host, start, rows.splice(0), file);
-        length = 0;
-      }
-      if (rows.length > 0) await insert(host, start, rows, file);
-      summary = `(${counted(count, "row")} imported into ${target.isNew ? "the new table " : ""}${table})`;
-    });
+    try {
+      await host.inTransaction(async () => {
+        const target = await prepareTarget(read, options, first.value);
+        await withForwardReferences(read, table, async () => {
+          const count = await insertAll(host, options, target, csv, first.value);
+          summary = `(${counted(count, "row")} imported into ${target.isNew ? "the new table " : ""}${table})`;
+        });
+      });
+    } catch (error) {
+      // Only the commit can fail after the rows are in. It leaves the transaction open, and does not name the row.
+      const isOfParent = summary !== "" && error instanceof ShellError && error.code === FOREIGN_KEY;
+      const cause = isOfParent ? await missingParent(read, table) : null;
+      throw cause === null ? error : new ShellError(`${file}: FOREIGN KEY constraint failed: ${cause}`, FOREIGN_KEY);
+    }
   });
   console.error(printableLine(summary));
+}
+
+/** Resolves with the number of rows. */
+async function insertAll(
+  host: ImportHost,
+  options: ImportOptions,
+  target: Target,
+  { separator, records }: CsvFile,
+  first: CsvRecord,
+): Promise<number> {
+  const { file, table } = options;
+  const names = target.columns.flatMap((column) => (column === null || column.isGenerated ? [] : column.name));
+  const start = insertInto(table, names);
+  const rowOf = rowMaker(target, options, separator);
+  const rows = options.hasHeader ? [] : [rowOf(first)];
+  let count = rows.length;
+  let length = 0;
+  for await (const record of records) {
+    const row = rowOf(record);
+    rows.push(row);
+    count += 1;
+    length += row.values.length;
+    if (length < INSERT_LENGTH && rows.length < INSERT_ROWS) continue;
+    await insert(host, start, rows.splice(0), file);
+    length = 0;
+  }
+  if (rows.length > 0) await insert(host, start, rows, file);
+  return count;
 }
 
 function rowMaker(

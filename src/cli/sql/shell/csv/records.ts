@@ -1,9 +1,11 @@
-// Cuts a CSV file into records as it is read, and finds its separator.
+// Cuts a CSV file into records as it is read.
+
 import { pipeline } from "node:stream";
 import { CsvError, type Options, parse } from "csv-parse";
 import { ShellError } from "../answers.js";
 import { textOf } from "./file-text.js";
 import type { ImportOptions } from "./options.js";
+import { type FitsTable, separatorIn } from "./separator.js";
 
 export interface CsvRecord {
   /** Null for an empty field without quotes. */
@@ -18,8 +20,6 @@ export interface CsvFile {
   readonly records: AsyncGenerator<CsvRecord>;
 }
 
-/** Commas come last, because a file with another separator has them without quotes. */
-const SEPARATORS = ["\t", ";", "|", ","];
 const HEAD_LENGTH = 1 << 16;
 /** Without a limit, a quote that is not closed would read the whole file into memory. */
 const MAX_RECORD_BYTES = 16 << 20;
@@ -30,6 +30,7 @@ const SEPARATOR_LINE = /^"?sep=(.)"?$/i;
 /** Throws a `ShellError`, and so do the records. */
 export async function withCsvFile(
   options: ImportOptions,
+  fitsTable: FitsTable,
   use: (csv: CsvFile) => Promise<void>,
 ): Promise<void> {
   const text = textOf(options.file, options.encoding);
@@ -43,7 +44,8 @@ export async function withCsvFile(
       yield head;
       yield* text;
     }
-    const separator = options.separator ?? declared ?? separatorIn(head);
+    const separator =
+      options.separator ?? declared ?? separatorIn(options.file, head, head.length < HEAD_LENGTH, fitsTable);
     await use({ separator, records: recordsIn(rest(), separator, options.file, skipped + 1) });
   } finally {
     await text.return(undefined);
@@ -58,13 +60,6 @@ async function filled(start: string, text: AsyncIterator<string>): Promise<strin
     head += next.value;
   }
   return head;
-}
-
-/** Picks the separator that occurs most often in the first row, outside quotes. */
-function separatorIn(head: string): string {
-  const first = /^.*\S.*$/m.exec(head.replace(/"[^"]*"/g, "x"))?.[0] ?? "";
-  const countOf = (separator: string): number => first.split(separator).length;
-  return SEPARATORS.filter((one) => first.includes(one)).sort((a, b) => countOf(b) - countOf(a))[0] ?? ",";
 }
 
 async function* recordsIn(

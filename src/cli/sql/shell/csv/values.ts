@@ -1,8 +1,11 @@
 // Turns a field into a value for its column. SQLite would store "1,5" or "31/12/2027" as text in any column, and sums
 // and comparisons would silently be wrong. Rule: a field that does not clearly fit the declared type is refused.
+
 import { ShellError } from "../answers.js";
 import { literal } from "../literals.js";
+import { fitsFloat, isExact, NUMBER, numberIn } from "./numbers.js";
 import type { ImportOptions } from "./options.js";
+import { timeIn } from "./times.js";
 
 export interface Column {
   readonly name: string;
@@ -17,45 +20,50 @@ export type Convert = (field: string | null) => string;
 
 type Decimal = ImportOptions["decimal"];
 
-const NUMBER = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
-const GROUPED = /^[+-]?[1-9]\d{0,2}(?:[,'’\s]\d{3})+(?:\.\d+)?$/;
-const MAYBE_THOUSANDS = /^[+-]?[1-9]\d{0,2}\.\d{3}$/;
 /** How spreadsheets show a long number, whose other digits are then lost. */
 const ROUNDED = /E\+\d+$/;
-/** Since 1970, or a Julian day. A shorter number is a spreadsheet's own count of days. */
-const TIMESTAMP = /^(?:0|-?\d{7,}(?:\.\d+)?)$/;
-const ISO_TIME =
-  /^(?:\d{4}-\d\d-\d\d|(?:\d{4}-\d\d-\d\d[T ])?\d\d:\d\d(?::\d\d(?:\.\d+)?)? ?(?:Z|[+-]\d\d(?::?\d\d)?)?)$/;
+const FLOAT_TYPE = /REAL|FLOA|DOUB/i;
+/** In a column of any other type, such as UUID or STRING, SQLite turns a text that looks like a number into one. */
+const KEEPS_TEXT = /^$|^ANY$|CHAR|CLOB|TEXT/i;
+/** Such a text would lose its zeros or its plus, or is a code with an E. */
+const LIKE_A_CODE = /^\+|^-?0\d|e/i;
 
 export function converterFor(
   { name, type, isNotNull }: Column,
   decimal: Decimal,
   separator: string,
 ): Convert {
+  const refusal = (text: string, cause: string): ShellError =>
+    new ShellError(`${name} is ${JSON.stringify(text.slice(0, 50))}, but its type ${type} ${cause}`);
   const strictly =
     (convert: (text: string) => string | null, expected: string): Convert =>
     (field) => {
       const text = field?.trim() ?? "";
       const value = text === "" ? "NULL" : convert(text);
-      if (value !== null) return value;
-      throw new ShellError(
-        `${name} is ${JSON.stringify(text.slice(0, 50))}, but its type ${type} needs ${expected}`,
-      );
+      if (value === null) throw refusal(text, `needs ${expected}`);
+      return value;
     };
   const isInteger = /INT(?:EGER|\d*)\b/i.test(type) && !/POINT/i.test(type);
-  if (isInteger || /REAL|FLOA|DOUB|NUM(?:ERIC|BER)|DECIMAL|BOOL/i.test(type)) {
+  if (isInteger || FLOAT_TYPE.test(type) || /NUM(?:ERIC|BER)|DECIMAL|BOOL/i.test(type)) {
     const advice =
       decimal === undefined ? ". For 1.234,5 add --decimal comma, and for 1,234.5 --decimal point" : "";
-    return strictly(
-      (text) => (isInteger && ROUNDED.test(text) ? null : numberIn(text, decimal, separator)),
-      `a plain number with all its digits${advice}`,
-    );
+    // PostgreSQL writes t and f.
+    const truth = /BOOL/i.test(type) ? /^(?:true|false|t|f)$/i : /^(?:true|false)$/i;
+    const fits = FLOAT_TYPE.test(type) ? fitsFloat : isExact;
+    return strictly((text) => {
+      if (truth.test(text)) return /^t/i.test(text) ? "1" : "0";
+      const number = isInteger && ROUNDED.test(text) ? null : numberIn(text, decimal, separator);
+      if (number === null || fits(number)) return number;
+      throw refusal(text, "cannot keep so many digits: use a TEXT column, or round the number");
+    }, `a plain number with all its digits${advice}`);
   }
-  if (/DATE|TIME/i.test(type))
-    return strictly(
-      (text) => (ISO_TIME.test(text) || TIMESTAMP.test(text) ? literal(text) : null),
-      "the form 2027-01-31 or 2027-01-31 14:02:59: give the cells that format",
-    );
+  if (/DATE|TIME/i.test(type)) {
+    const needsDate = /DATE|STAMP/i.test(type);
+    return strictly((text) => {
+      const time = timeIn(text, needsDate);
+      return time && literal(time);
+    }, "the form 2027-01-31 or 2027-01-31 14:02:59, with a day and a time that exist: give the cells that format");
+  }
   if (/BLOB/i.test(type)) {
     const fromHex = strictly(
       (text) => (text.length % 2 === 0 && /^[\da-f]+$/i.test(text) ? `X'${text}'` : null),
@@ -63,15 +71,11 @@ export function converterFor(
     );
     return (field) => (field === "" ? "X''" : fromHex(field));
   }
-  return (field) => literal(field ?? (isNotNull ? "" : null));
-}
-
-function numberIn(text: string, decimal: Decimal, separator: string): string | null {
-  if (/^(?:true|false)$/i.test(text)) return /^t/i.test(text) ? "1" : "0";
-  // Spreadsheets choose another separator where the comma is the decimal mark.
-  if (decimal === undefined)
-    return NUMBER.test(text) && (separator === "," || !MAYBE_THOUSANDS.test(text)) ? text : null;
-  const withPoint = decimal === "point" ? text : text.replace(/[.,]/g, (mark) => (mark === "," ? "." : ","));
-  if (GROUPED.test(withPoint)) return withPoint.replace(/[^\d.-]/g, "");
-  return NUMBER.test(withPoint) ? withPoint : null;
+  const keepsText = KEEPS_TEXT.test(type);
+  return (field) => {
+    const text = field?.trim() ?? "";
+    if (!keepsText && NUMBER.test(text) && (LIKE_A_CODE.test(text) || !isExact(text)))
+      throw refusal(text, "makes SQLite store that as a number, which reads differently: use a TEXT column");
+    return literal(field ?? (isNotNull ? "" : null));
+  };
 }
