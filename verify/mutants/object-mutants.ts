@@ -204,6 +204,14 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     caughtBy: { search: "objects", scenario: "slowCall", check: "slowTakesEffect" },
   },
   {
+    name: "objects curbed at once",
+    what: "one timeout shortens the time limit of a command",
+    file: `${RUN}/limits.ts`,
+    find: "if (isInForce(run, timeoutNote))",
+    replace: "if (timeoutNote)",
+    caughtBy: { search: "objects", scenario: "pausedMachine", check: "survivesPause" },
+  },
+  {
     name: "objects slow unreserved",
     what: "a leader that a slow command has deposed is overtaken by the next, again and again",
     file: RUNNER,

@@ -105,6 +105,7 @@ export class Callers {
     slowness: NonNullable<Action["slowness"]>,
     kind: "call" | "alarm" | "message",
     command = "two",
+    once?: string,
   ): Call {
     const { log } = this.#cluster.site;
     const dice = this.#dice;
@@ -115,7 +116,7 @@ export class Callers {
         ? ({ kind: "schedule", command: "two", at: log.time.wallNow(), action: slow } as const)
         : actions.send({ type: "room", key: dice.pick(KEYS) }, "two", slow, 0);
     const action = kind === "call" ? slow : actions.plain([step]);
-    return this.#register({ type: "room", key, command, once: undefined, action });
+    return this.#register({ type: "room", key, command, once, action });
   }
 
   /** A room sends a message to every object, so that one which is blocked gets its own before others do. */

@@ -10,6 +10,7 @@ import { Causes } from "./causes.js";
 import { Cluster } from "./cluster.js";
 import { FAULTS_MS, injectFault, replaceNode, setWrongYear, upgradeSynod } from "./faults.js";
 import { describeWork } from "./model.js";
+import { pauseProvesNothing } from "./paused-command.js";
 import { cancelSome, checkPendingWork, retrySetAside } from "./pending-work.js";
 import { KEYS, typesIn } from "./program.js";
 import { Readers } from "./readers.js";
@@ -95,10 +96,16 @@ async function play(cluster: Cluster): Promise<void> {
     sick: size >= 3 ? 6 : 0,
     slow: 1,
     endless: size >= 3 ? 1 : 0,
+    paused: size >= 3 ? 1 : 0,
   });
   if (trial === "none") return;
   log.tell("-", `trial: ${trial}`);
-  const trials = { sick: minorityStaysSick, slow: slowCallIsAnswered, endless: endlessCallCostsOneNode };
+  const trials = {
+    sick: minorityStaysSick,
+    slow: slowCallIsAnswered,
+    endless: endlessCallCostsOneNode,
+    paused: pauseProvesNothing,
+  };
   await trials[trial](cluster, callers);
 }
 

@@ -63,6 +63,13 @@ export const SCENARIOS: Scenarios = {
   failingRefunds: { refundFails: true },
   slowCall: { ...THREE_COPIES, hasLeaderLease: false, hasStory: false, trial: "slow", slowMs: 1500 },
   endlessCall: { ...THREE_COPIES, hasStory: false, trial: "endless" },
+  pausedMachine: {
+    ...THREE_COPIES,
+    hasLeaderLease: false,
+    hasSlowCommand: false,
+    hasStory: false,
+    trial: "paused",
+  },
   renamedField: { ...THREE_COPIES, ...withStory("renameField"), renameMustServe: true },
   lateMerge: withStory("mergeLate"),
   typo: withStory("rollBackTypo"),

@@ -47,6 +47,7 @@ const COMMON = [
   "an endless command is refused",
   "an endless command freezes a node",
   "calls go on after an endless one",
+  "a command survives a pause of its machine",
   "a leader puts its migrations in force early",
   "a field is renamed under load",
   "a migration that is merged late is refused",

@@ -6,6 +6,11 @@ import type { RunLog } from "../server/world/run-log.js";
 import { FOR_EVER, type Invocation } from "./program.js";
 
 const LOOK_MS = 10;
+/** Only the final time limit is so long. */
+const MIN_FINAL_MS = 5000;
+
+/** In these runs, the next slow command with the final limit is caught by a pause of its machine. */
+export const PAUSED_RUNS: WeakSet<RunLog> = new WeakSet();
 
 export class Thread {
   readonly #life: CountingLife;
@@ -34,10 +39,12 @@ export class Thread {
     const { ms = 0, until = 0 } = action.slowness ?? {};
     const limit = this.#limit;
     if (now >= until || !this.#life.isAlive) return;
-    if (limit !== null && ms > limit.ms) {
+    const isPaused = limit !== null && limit.ms >= MIN_FINAL_MS && PAUSED_RUNS.delete(this.#log);
+    if (limit !== null && (ms > limit.ms || isPaused)) {
       this.#keepBusy(limit.ms);
       limit.isReached = true;
       invocation.isStopped = true;
+      invocation.isPaused = isPaused;
       throw new Error("the command is stopped");
     }
     if (ms < FOR_EVER) this.#keepBusy(ms);

@@ -102,7 +102,7 @@ interface Contents {
 export const FAILURE_PREFIX = "failed ";
 export const DEAD_PREFIX = "dead ";
 export const ATTEMPTS_PREFIX = "begun ";
-/** Before a type and one of its commands, which has lately hit the final time limit. The note is due when that ends. */
+/** Before a type and one of its commands, which has lately hit the final time limit: see `run/limits.ts`. */
 export const STOPPED_PREFIX = "stopped ";
 export const PIN_PREFIX = "pinned ";
 export const RECEIPT_PREFIX = "received ";

@@ -1,10 +1,13 @@
 // Runs the call of a program: at most once for its ticket, and at most once for its `once`. A refusal is an outcome
 // like any other.
+import { Overloaded } from "../../../library/for-products/errors.js";
 import { encodeLimited, resultIdOf } from "../../store/records.js";
 import { type EncodedValue, encodeRefusal, encodeResult, encodeValue } from "../formats/value.js";
 import type { Call } from "../operations.js";
+import { TookTooLong } from "../time-limit.js";
 import { encodePlainly } from "./classes.js";
 import { type Done, prepare, runCommand } from "./commands.js";
+import { isCurbedNow } from "./limits.js";
 import { keepResult, keptResult } from "./pins.js";
 import { isInterruption, NotRun, type Run } from "./run.js";
 
@@ -49,6 +52,13 @@ export function runCall<T>(run: Run, { id, command, once, argument }: Call, endi
     });
   } catch (error) {
     if (isInterruption(error) || error instanceof NotRun) throw error;
+    // The refusal would be kept for all later calls with this `once`, and one timeout proves nothing (O12).
+    if (resultId !== null && error instanceof TookTooLong && !isCurbedNow(run, id, command))
+      throw new NotRun(
+        new Overloaded(
+          `${command} has hit the time limit, perhaps because its machine was paused: try again`,
+        ),
+      );
     if (resultId !== null) keepResult(run, id, once, resultId, encodeRefusal(error));
     return endings.refused(error);
   }

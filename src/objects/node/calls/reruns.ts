@@ -12,12 +12,13 @@ import type { Original } from "../../machine/tasks.js";
 import { TookTooLong, within } from "../../machine/time-limit.js";
 
 const LIMIT_MS = 1000;
-/** For how long a command that has hit the limit is not run again. */
+/** For how long a command that has hit the limit twice in a row is not run again. */
 const PAUSE_MS = 3_600_000;
 
 interface Waiting {
   /** The type and the command. */
   readonly name: string;
+  wasStopped: boolean;
   run(): Original | null;
   settle(original: Original | null): void;
 }
@@ -49,7 +50,7 @@ export class Reruns {
     };
     // The program does not run while the log is applied.
     if (this.#waiting.length === 0) queueMicrotask(() => this.#runAll());
-    this.#waiting.push({ name, run, settle });
+    this.#waiting.push({ name, wasStopped: false, run, settle });
   }
 
   #runAll(): void {
@@ -73,7 +74,13 @@ export class Reruns {
       if (!(error instanceof TookTooLong)) throw error;
       objects.recording = objects.recording.renewed();
       const stopped = this.#waiting[originals.length];
-      if (stopped !== undefined) this.#pausedUntil.set(stopped.name, this.#clock.now() + PAUSE_MS);
+      if (stopped === undefined) return originals;
+      // Those before it, or a pause of the machine, may have used up the time.
+      if (!stopped.wasStopped) {
+        stopped.wasStopped = true;
+        return originals;
+      }
+      this.#pausedUntil.set(stopped.name, this.#clock.now() + PAUSE_MS);
       return [...originals, null];
     }
   }
