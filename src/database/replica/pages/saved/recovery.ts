@@ -1,7 +1,8 @@
 // What a start finds in the folder. The state is the highest generation that has been saved. If that is damaged, the
 // machine starts empty, and the replica rebuilds it from the log and from the other replicas.
 // Rule: all files of the damaged state stay until another is saved, because a salvage needs its head and checksums.
-import { Damaged, type PageDisk } from "../../../blocks/files/disk.js";
+import { BLOCK_BYTES } from "../../../blocks/blocks.js";
+import { Damaged, type PageDisk, readExactly } from "../../../blocks/files/disk.js";
 import type { PageSizes } from "../../../blocks/sizes.js";
 import { Generation, generationOf, nameOf } from "./generation.js";
 import type { Journal } from "./journal.js";
@@ -30,10 +31,14 @@ export async function recover(
     if (!names.includes(nameOf(number, "pages"))) continue;
     const generation = new Generation(disk, number);
     try {
-      found = await load(generation, sizes);
+      // Loading creates the files that are missing, and a later start would take them for those of a first save.
+      const hasSums = names.includes(nameOf(number, "sums"));
+      const hasHeads = names.includes(nameOf(number, "head")) || names.includes(nameOf(number, "intent"));
+      found = hasHeads ? await load(generation, sizes) : null;
       if (found !== null) break;
-      // A first save was interrupted, or both heads are lost. In that case, nothing else here has the rows.
       if (numbers.length > 1 || (await isEmpty(generation))) continue;
+      if (hasSums && hasHeads && (await hasNoChecksums(generation))) continue;
+      // Both heads are lost, and nothing else here has the rows.
       if (names.includes(DAMAGED_NAME)) await disk.rename(DAMAGED_NAME, EARLIER_NAME);
       await setAside(generation);
     } catch (error) {
@@ -56,8 +61,9 @@ export async function recover(
       const isLeftOver = number === null ? name.startsWith("scratch-") : !isKept(number);
       if (isLeftOver && !generation.isOpen(name)) await disk.remove(name);
     }
+    const stored = found ?? { saved: await SavedFile.open(generation, sizes), staged: null };
     await disk.syncDirectory();
-    return found ?? { saved: await SavedFile.open(generation, sizes), staged: null };
+    return stored;
   } catch (error) {
     await generation.close();
     throw error;
@@ -83,6 +89,13 @@ export async function setAside(generation: Generation): Promise<void> {
 
 async function isEmpty(generation: Generation): Promise<boolean> {
   return (await (await generation.file("pages")).size()) === 0;
+}
+
+/** A save writes them last, so the first one was interrupted, and the log still has everything. */
+async function hasNoChecksums(generation: Generation): Promise<boolean> {
+  const sums = await generation.file("sums");
+  const firstSheet = new Uint8Array(Math.min(await sums.size(), BLOCK_BYTES));
+  return readExactly(sums, 0, firstSheet).every((byte) => byte === 0);
 }
 
 /** The files that were kept of a damaged state, beside its pages. */
