@@ -49,6 +49,11 @@ test("the page asks for the token, and follows a kill of the leader, a backfill 
     `[...document.querySelectorAll(".plot b")].slice(0, 2).every((value) => parseFloat(value.textContent) > 0)`,
   );
   assert.deepEqual(await browser.value(cells("name")), ["r1", "r2", MARKUP]);
+  const styleOf = (selector: string) => `getComputedStyle(document.querySelector("${selector}"))`;
+  assert.equal(
+    await browser.value(`${styleOf(".card.leader .face")}.stroke`),
+    await browser.value(`${styleOf(".health")}.borderLeftColor`),
+  );
   await look("healthy");
 
   await app.kill(1);

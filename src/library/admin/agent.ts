@@ -82,7 +82,7 @@ export class Agent<C, R, Q, A> {
         const isConnected = id === self || connected.includes(id);
         const report = isConnected ? await this.#reportOf(id) : null;
         const release = report?.release ?? RELEASES.get(replica.protocolVersionOf(id)) ?? null;
-        return { id, name, address, role: roleOf(member, leader), isConnected, release, report };
+        return { id, name, address, role: roleOf(member, leader, isConnected), isConnected, release, report };
       }),
     );
   }
@@ -120,13 +120,19 @@ export class Agent<C, R, Q, A> {
   }
 }
 
-function roleOf({ id, goal, isVoter, isWitness }: MemberStatus, leader: number): MemberOverview["role"] {
+export function roleOf(
+  { id, goal, isVoter, isWitness, hasStarted }: MemberStatus,
+  leader: number,
+  isConnected: boolean,
+): MemberOverview["role"] {
   // Until discovery has given a replica its id, that is 0.
   if (id === 0) return "joining";
   if (id === leader) return "leader";
   if (goal === "gone") return "leaving";
-  if (!isVoter) return goal === "learner" ? "learner" : "joining";
-  return isWitness ? "witness" : "follower";
+  if (isVoter) return isWitness ? "witness" : "follower";
+  if (goal === "learner") return "learner";
+  // One that has run and is away makes no progress towards a vote.
+  return hasStarted && !isConnected ? "non-voter" : "joining";
 }
 
 function encodeJson(value: unknown): Uint8Array {

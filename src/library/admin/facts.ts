@@ -22,7 +22,7 @@ export interface MemberName {
 
 export interface MemberOverview extends MemberName {
   readonly address: string;
-  readonly role: "leader" | "follower" | "witness" | "learner" | "joining" | "leaving";
+  readonly role: "leader" | "follower" | "witness" | "learner" | "joining" | "non-voter" | "leaving";
   readonly isConnected: boolean;
   /** Without a report, this is the first release with the protocol that the member speaks, if that is known. */
   readonly release: string | null;
