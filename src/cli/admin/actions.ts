@@ -1,5 +1,6 @@
 // What each command of `synod admin` does and prints.
 import { existsSync } from "node:fs";
+import { printable, printableLine } from "../../base/printable.js";
 import type { Activity, Overview } from "../../library/admin/facts.js";
 import {
   alarmTexts,
@@ -16,7 +17,6 @@ import { NameTaken, writeChecked } from "../../library/node/backup/local-files.j
 import { checkSnapshotFile } from "../../library/node/embedded-backups.js";
 import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { CommandFailed, orFailure } from "../failures.js";
-import { printable, printableLine } from "../sql/printable.js";
 import { asTable } from "../sql/shell/formats.js";
 import type { AdminClient, AdminFlags } from "./admin-client.js";
 

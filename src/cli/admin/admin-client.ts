@@ -3,11 +3,11 @@
 import { readFileSync } from "node:fs";
 import type { IncomingMessage } from "node:http";
 import { text } from "node:stream/consumers";
+import { printableLine } from "../../base/printable.js";
 import { messageOf } from "../../base/thrown.js";
 import { NotSent, sendRequest } from "../../library/node/network/http-request.js";
 import { asUtf8 } from "../../transport/tls/as-utf8.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { printableLine } from "../sql/printable.js";
 import { tokensIn } from "../sql/token.js";
 
 export interface AdminFlags {

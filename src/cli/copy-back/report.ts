@@ -1,6 +1,7 @@
 // What `copy-back` would do or has done, as data and as text.
+
+import { printableLine } from "../../base/printable.js";
 import { counted } from "../format/counted.js";
-import { printableLine } from "../sql/printable.js";
 
 /** What becomes of a row or key of the backup, in the order in which they are printed. */
 export const VERDICTS = [

@@ -1,20 +1,21 @@
 // Opens the backup and the cluster for `snapshot copy-back`, and prints the report.
-import { marksInFile, marksOfDatabase, marksOfServer, originWarning } from "./origin.js";
-import { givenSettings } from "../sql/server/settings.js";
-import { readToken } from "../sql/token.js";
+
 import type { Command } from "commander";
+import { printableLine } from "../../base/printable.js";
 import { withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { type ClientFlags, withConnection } from "../client/session.js";
 import { type Stage, StageLine } from "../client/stage-line.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { mended, readingOf, withSource } from "../snapshot/backup-source.js";
-import { printableLine } from "../sql/printable.js";
 import { openRestored } from "../sql/restore.js";
+import { givenSettings } from "../sql/server/settings.js";
 import { ShellError } from "../sql/shell/answers.js";
 import { Connection } from "../sql/shell/connection.js";
 import { withReplica } from "../sql/shell/run-shell.js";
 import { localTransport } from "../sql/shell/transport.js";
+import { readToken } from "../sql/token.js";
 import { copyKeys, type KeyOptions } from "./keys/copy-keys.js";
+import { marksInFile, marksOfDatabase, marksOfServer, originWarning } from "./origin.js";
 import { type Report, reportText } from "./report.js";
 import { copyRows } from "./rows/copy-rows.js";
 import type { RowOptions } from "./rows/options.js";
@@ -53,8 +54,7 @@ export async function runCopyBack(command: Command, backup: string): Promise<voi
           withSource(command, backup, async (file) => {
             await warnOfOrigin(file, await marksOfServer(cluster));
             print(await copyKeys(file, cluster, { ...flags, prefix, onProgress }));
-          },
-          ),
+          }),
         ),
       );
     } else if (to !== undefined && tables !== undefined) {

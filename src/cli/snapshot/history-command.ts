@@ -2,6 +2,7 @@
 
 import { resolve } from "node:path";
 import { Command } from "commander";
+import { printableLine } from "../../base/printable.js";
 import { byProgress } from "../../library/node/backup/archive/chains.js";
 import { type NamedPiece, seriesOf } from "../../library/node/backup/archive/piece-names.js";
 import type { Reading } from "../../library/node/backup/places.js";
@@ -24,7 +25,6 @@ import { type Span, spansOf } from "../../library/node/rewind/spans.js";
 import type { Mark } from "../../library/replica/state/timeline.js";
 import { UsageError } from "../failures.js";
 import { counted } from "../format/counted.js";
-import { printableLine } from "../sql/printable.js";
 import { checkedPlace, identityOption, mended, readingOf, warnOnce } from "./backup-source.js";
 import type { Product } from "./products.js";
 import { productOfBackup, productOfDirectory } from "./products.js";

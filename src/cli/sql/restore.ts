@@ -4,6 +4,7 @@ import { existsSync } from "node:fs";
 import { constants, copyFile } from "node:fs/promises";
 import { basename, dirname, join } from "node:path";
 import type { Command } from "commander";
+import { printable } from "../../base/printable.js";
 import { shellWord } from "../../base/shell-words.js";
 import { isForeseen } from "../../base/thrown.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
@@ -17,7 +18,6 @@ import { IDENTITY_NAME } from "../../library/wal/open-log.js";
 import { CommandFailed } from "../failures.js";
 import { hasData } from "../serve/data-dir-failure.js";
 import { checkedPlace, mended, warnOnce, withSource } from "../snapshot/backup-source.js";
-import { printable } from "./printable.js";
 
 export async function restore(command: Command, backup: string, dataDir: string): Promise<void> {
   if (await hasData(dataDir))

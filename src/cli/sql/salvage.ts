@@ -1,11 +1,11 @@
 // `synod sql salvage`: saves the rows of a damaged database, and says what is lost.
 import { existsSync } from "node:fs";
+import { printable } from "../../base/printable.js";
 import { shellWord } from "../../base/shell-words.js";
 import { isForeseen } from "../../base/thrown.js";
 import { salvage } from "../../database/salvage/salvage.js";
 import { withPart } from "../../library/node/backup/local-files.js";
 import { CommandFailed } from "../failures.js";
-import { printable } from "./printable.js";
 
 export async function runSalvage(dataDir: string, path: string): Promise<void> {
   if (existsSync(path)) throw new CommandFailed(`${path} exists: remove it, or choose another name`);

@@ -1,7 +1,9 @@
 // The routes of the admin port, which `synod sql serve` also has on its ports. Rules: without a token, a port that may
 // be public tells only whether the replica is alive and ready; and only the admin sees SQL, or changes anything.
+
 import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
+import { printableLine } from "../../base/printable.js";
 import { messageOf } from "../../base/thrown.js";
 import { MemberError } from "../replica/members/member-error.js";
 import type { Administered } from "./administered.js";
@@ -48,7 +50,10 @@ function command(
     leastCaller: "admin",
     async answer(administered, query) {
       const done = await run(administered, query.get(parameter) ?? "");
-      administered.logger?.info({ replica: administered.control.status().id }, `admin command: ${done}`);
+      administered.logger?.info(
+        { replica: administered.control.status().id },
+        `admin command: ${printableLine(done)}`,
+      );
       return text(done);
     },
   };

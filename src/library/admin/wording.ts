@@ -1,5 +1,7 @@
 // The sentences and tables that `synod admin` and the status page make of the facts.
+
 import { durationText } from "../../base/duration-text.js";
+import { printableLine } from "../../base/printable.js";
 import type { Activity, MemberName, MemberOverview, Overview } from "./facts.js";
 
 export interface TextTable {
@@ -8,7 +10,7 @@ export interface TextTable {
 }
 
 export function memberLabel({ id, name }: MemberName): string {
-  return name === "" ? `replica ${id}` : `replica ${id} (${name})`;
+  return name === "" ? `replica ${id}` : `replica ${id} (${printableLine(name)})`;
 }
 
 export function healthText({ leader, toleratedFailures }: Overview): string {

@@ -7,6 +7,7 @@ import type { CallTotals } from "../../base/call-times.js";
 import { type CancelSignal, checkSignal } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
 import { isNoSpace } from "../../base/no-space.js";
+import { printable } from "../../base/printable.js";
 import { inTime } from "../../base/wait.js";
 import { isRestoredToken } from "../../paxos/cluster/genesis.js";
 import type { Roster } from "../../paxos/cluster/roster.js";
@@ -883,13 +884,14 @@ export class Replica<C, R, Q, A> {
 
   #onWell(words: Words): void {
     const { id, logger, wording } = this.options;
-    logger?.info({ replica: id }, worded(words, wording));
+    logger?.info({ replica: id }, printable(worded(words, wording)));
     this.waiters.wake();
   }
 
   #onFault(words: Words, error?: unknown): void {
     this.#faults += 1;
-    const text = worded(words, this.options.wording);
+    // It may have a name that another process has chosen, and often goes to a terminal.
+    const text = printable(worded(words, this.options.wording));
     const data = typeof words !== "string" && words.code && { code: words.code, members: words.members };
     const thrown = error === undefined ? {} : { error };
     this.options.logger?.warn({ replica: this.options.id, ...data, ...thrown }, text);

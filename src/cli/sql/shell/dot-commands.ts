@@ -1,7 +1,7 @@
 // The shell's commands that are not SQL. A new one is an entry of `COMMANDS`.
 
+import { printableLine } from "../../../base/printable.js";
 import { unquoted } from "../../../database/engine/sql-text.js";
-import { printableLine } from "../printable.js";
 import { ShellError } from "./answers.js";
 import type { ImportHost } from "./csv/import.js";
 import { dumpOf } from "./dump.js";

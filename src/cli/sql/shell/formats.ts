@@ -1,8 +1,8 @@
 // The ways in which the shell prints rows. Each yields lines.
 import stringWidth from "string-width";
+import { printable, printableLine } from "../../../base/printable.js";
 import type { StoredValue } from "../../../sql/queries/stored-value.js";
 import { quoted } from "../../../sql/text/quoted.js";
-import { printable, printableLine } from "../printable.js";
 import type { Rows } from "./answers.js";
 import { hexOf, literal } from "./literals.js";
 

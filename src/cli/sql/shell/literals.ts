@@ -1,6 +1,7 @@
 // Writes values and statements as SQL that any SQLite reads back.
+
+import { printable } from "../../../base/printable.js";
 import type { StoredValue } from "../../../sql/queries/stored-value.js";
-import { printable } from "../printable.js";
 import { isComplete } from "./script.js";
 
 export function literal(value: StoredValue): string {

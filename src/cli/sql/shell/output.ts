@@ -1,8 +1,8 @@
 // The shell's standard output. A terminal gets no character that it would act on; a file or a pipe gets the exact text.
 import { setImmediate } from "node:timers/promises";
 import { untilCanceled } from "../../../base/cancel.js";
+import { printable } from "../../../base/printable.js";
 import { messageOf } from "../../../base/thrown.js";
-import { printable } from "../printable.js";
 import { ShellError } from "./answers.js";
 
 const CHUNK_LENGTH = 16 << 10;

@@ -2,7 +2,7 @@
 
 import { createInterface, type Interface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { printableLine } from "../printable.js";
+import { printableLine } from "../../../base/printable.js";
 import { ShellError } from "./answers.js";
 import { PING_MS } from "./connection.js";
 import { Entry } from "./entry.js";

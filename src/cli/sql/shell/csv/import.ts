@@ -1,14 +1,15 @@
 // `.import`: adds the rows of a CSV file to a table. Rule: it is one transaction, so an error leaves nothing behind.
-import type { Read } from "../table-rows.js";
-import { missingParent, withForwardReferences } from "./self-references.js";
+
+import { printableLine } from "../../../../base/printable.js";
 import { counted } from "../../../format/counted.js";
-import { printableLine } from "../../printable.js";
 import { ShellError } from "../answers.js";
 import type { Connection } from "../connection.js";
 import { insertInto } from "../formats.js";
+import type { Read } from "../table-rows.js";
 import { prepareTarget, type Target, tableFit } from "./columns.js";
 import { type ImportOptions, importOptions } from "./options.js";
 import { atLine, type CsvFile, type CsvRecord, withCsvFile } from "./records.js";
+import { missingParent, withForwardReferences } from "./self-references.js";
 import { converterFor } from "./values.js";
 
 export interface ImportHost {
@@ -50,7 +51,9 @@ export async function importCsv(host: ImportHost, args: readonly string[]): Prom
       // Only the commit can fail after the rows are in. It leaves the transaction open, and does not name the row.
       const isOfParent = summary !== "" && error instanceof ShellError && error.code === FOREIGN_KEY;
       const cause = isOfParent ? await missingParent(read, table) : null;
-      throw cause === null ? error : new ShellError(`${file}: FOREIGN KEY constraint failed: ${cause}`, FOREIGN_KEY);
+      throw cause === null
+        ? error
+        : new ShellError(`${file}: FOREIGN KEY constraint failed: ${cause}`, FOREIGN_KEY);
     }
   });
   console.error(printableLine(summary));
@@ -65,7 +68,9 @@ async function insertAll(
   first: CsvRecord,
 ): Promise<number> {
   const { file, table } = options;
-  const names = target.columns.flatMap((column) => (column === null || column.isGenerated ? [] : column.name));
+  const names = target.columns.flatMap((column) =>
+    column === null || column.isGenerated ? [] : column.name,
+  );
   const start = insertInto(table, names);
   const rowOf = rowMaker(target, options, separator);
   const rows = options.hasHeader ? [] : [rowOf(first)];
