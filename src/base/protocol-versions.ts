@@ -46,14 +46,6 @@ export const SINCE = {
   safeDeploys: 8,
   /** A request for a read carries the promise of its origin (R8). */
   readsWithPromise: 8,
-  /** The receiver of a slow message tells its sender that it is arriving (E1). Only those two need to know this. */
-  progressReports: 9,
-  /** Objects: an effect makes a refusal final before it acts on it (O11). */
-  finalRefusals: 9,
-  /** The database's write lock carries the latest time that SQL has had. */
-  timeWithLock: 9,
-  /** The database's schema may use the functions for vectors. */
-  vectors: 9,
 } as const;
 
 /** The first release with each version. */

@@ -42,8 +42,6 @@ export interface GrantedTurn extends Grant {
   readonly ahead: readonly Link[];
   /** As in `SharedState`. Turns follow each other, so this one is over once the count has changed. */
   readonly revokedTurns: number;
-  /** As in `Conditions`. */
-  readonly barredFromSchema: ReadonlyMap<string, string> | undefined;
 }
 
 export type Sealed = Pick<Ran, "changes" | "tables" | "isSettled">;

@@ -14,7 +14,7 @@ import {
 import type { Vfs } from "./vfs.js";
 import { type CApi, type Pointer, TRANSIENT } from "./wasm.js";
 
-export const VECTOR_FUNCTIONS = [
+const VECTOR_FUNCTIONS = [
   "vector",
   "vector32",
   "vector_extract",

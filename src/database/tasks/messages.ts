@@ -27,8 +27,6 @@ export interface Task {
   readonly form: Form;
   readonly mode: Mode;
   readonly doubleQuotedText?: boolean | undefined;
-  /** See `Conditions`. */
-  readonly barredFromSchema?: ReadonlyMap<string, string> | undefined;
   /** The rows of all results together may have this many bytes. */
   readonly mostBytes: number;
   /** Each statement may run for this long, unless its client `isUnlimited`. */

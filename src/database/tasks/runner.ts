@@ -198,7 +198,7 @@ export class Runner {
 
   /** Returns the function that starts the time of a statement, or throws if none may begin. */
   #timekeeper(task: Task, index: number): (mostBytes: number) => Conditions {
-    const { mode, doubleQuotedText, barredFromSchema, timeoutMs } = task;
+    const { mode, doubleQuotedText, timeoutMs } = task;
     const signals = this.#signals;
     let deadline = this.#host.now() + timeoutMs;
     const interruption = (): SqlError | null => {
@@ -210,7 +210,7 @@ export class Runner {
       if (signals !== null) deadline = this.#host.now() + timeoutMs;
       const reason = interruption();
       if (reason !== null) throw reason;
-      return { mode, doubleQuotedText, barredFromSchema, mostBytes, memory: signals?.memory, interruption };
+      return { mode, doubleQuotedText, mostBytes, memory: signals?.memory, interruption };
     };
   }
 }

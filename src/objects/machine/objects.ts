@@ -44,8 +44,6 @@ export class Objects implements Program {
   openStore: ObjectStore | null = null;
   /** Whether all members know `SINCE.safeDeploys`, as far as this copy has executed its log. */
   knowsSafeDeploys = false;
-  /** The same for `SINCE.finalRefusals`. */
-  knowsFinalRefusals = false;
   recording = new ObjectRecording((id) => this.onLateUse(id, "a change of the state"));
   readonly fullInboxes = new Map<string, Fullness>();
   /** Grows whenever the state may have changed in any way. */

@@ -144,7 +144,6 @@ export class SavedObjects implements DurableState {
 
   useProtocol(protocolVersion: number): void {
     this.#objects.knowsSafeDeploys = protocolVersion >= SINCE.safeDeploys;
-    this.#objects.knowsFinalRefusals = protocolVersion >= SINCE.finalRefusals;
   }
 
   #open(path: string, mustSync: boolean, check?: typeof checkProgram): Opened {

@@ -75,7 +75,7 @@ export type RemoteTask =
   | { readonly kind: "effectSurvived"; readonly id: string }
   /** Takes `onRefused` from some messages in an inbox that a type has sent. Returns whether it found any. */
   | { readonly kind: "orphan"; readonly type: string; readonly inbox: string }
-  /** Needs protocol version 9. Its result says whether that call still has a refusal, which is now final. */
+  /** Its result says whether that call still has a refusal, which is now final. */
   | { readonly kind: "keepRefusal"; readonly call: Omit<Call, "argument"> };
 
 /** An object's alarms, or its inbox. */

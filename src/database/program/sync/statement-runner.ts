@@ -130,7 +130,7 @@ export class StatementRunner implements Conditions {
 
   /** Y5. */
   #refusalInSchema(name: string): string | undefined {
-    if (this.local.isBuiltIn(name)) return this.turn?.barredFromSchema?.get(name);
+    if (this.local.isBuiltIn(name)) return undefined;
     return `the schema can use only built-in functions, which all connections, replicas and backups have: correct the name ${name}(), or store your function's result in a column`;
   }
 }

@@ -22,7 +22,6 @@ export class WriteTurn {
   /** When it has begun, or last named its statement. */
   #notedAt: number | undefined;
   readonly draft: Draft;
-  readonly barredFromSchema: GrantedTurn["barredFromSchema"];
 
   /** The arguments are those of `TurnRequest`. `end` the result. */
   static *take(context: SyncContext, timeoutMs: number, isConfirmed: boolean): Steps<WriteTurn> {
@@ -49,7 +48,6 @@ export class WriteTurn {
     this.#id = id;
     this.#isConfirmed = isConfirmed;
     this.#revokedBefore = granted.revokedTurns;
-    this.barredFromSchema = granted.barredFromSchema;
     this.draft = new Draft(
       granted.draft,
       new Overlay(context.linked.after(snapshot, ahead), stateAfter(snapshot, ahead), disk, sizes),

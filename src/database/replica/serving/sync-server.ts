@@ -13,7 +13,6 @@ import type {
 } from "../../border/sync-calls.js";
 import type { Context } from "../sessions/context.js";
 import type { Sessions } from "../sessions/sessions.js";
-import { barredVectorFunctions } from "../sessions/vector-gate.js";
 import { replyTo } from "../workers/block-server.js";
 import { BoundedWaits } from "./bounded-waits.js";
 import { SyncTurn, type TurnParts } from "./sync-turn.js";
@@ -76,7 +75,6 @@ export class SyncServer {
       draft,
       ahead,
       revokedTurns: this.#parts.shared.revokedTurns,
-      barredFromSchema: barredVectorFunctions(this.#context),
     };
   }
 

@@ -13,7 +13,6 @@ import { killedByOperator } from "../../tasks/signals.js";
 import { Attempt, Skipped } from "../sessions/attempt.js";
 import type { Killable } from "../sessions/open-work.js";
 import type { Sessions } from "../sessions/sessions.js";
-import { isVersionKnown, untilVersionIsKnown } from "../sessions/vector-gate.js";
 import type { BoundedWaits } from "./bounded-waits.js";
 
 /** While it waits, it looks at the holder of the turn this often. */
@@ -124,8 +123,6 @@ export class SyncTurn implements Killable {
     const { clock } = context.replica;
     const { isConfirmed } = this.#request;
     const since = clock.now();
-    // The version says what the schema may use, and nothing is committed before it is known anyway.
-    if (!isVersionKnown(context)) await untilVersionIsKnown(context, Number.POSITIVE_INFINITY);
     if (this.isGone) throw clientHasGone();
     // Y3: the lock may outlast its leader, and the wait for another can be given up only before the commit.
     this.#endTurn = await writers.turnAhead(this, isConfirmed || context.replica.leader === 0);

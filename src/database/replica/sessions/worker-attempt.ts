@@ -3,13 +3,11 @@ import { assert } from "../../../base/assert.js";
 import type { Ran, Task } from "../../tasks/messages.js";
 import type { TaskClient } from "../../tasks/signals.js";
 import type { Thread } from "../workers/thread.js";
-import { Attempt, Skipped, type Turn } from "./attempt.js";
+import { Attempt, type Turn } from "./attempt.js";
 import type { Context } from "./context.js";
-import { VectorGate } from "./vector-gate.js";
 
 export class WorkerAttempt extends Attempt {
   readonly #context: Context;
-  readonly #vectors: VectorGate;
   readonly thread: Thread;
   /** The first run sets this. Later runs do not send `ahead` to the worker again. */
   #hasRun = false;
@@ -20,7 +18,6 @@ export class WorkerAttempt extends Attempt {
   constructor(context: Context, home: Thread | null) {
     super(context);
     this.#context = context;
-    this.#vectors = new VectorGate(context);
     try {
       this.thread = context.threads.takeWriter(home);
     } catch (error) {
@@ -34,7 +31,7 @@ export class WorkerAttempt extends Attempt {
     const ahead = this.#hasRun ? [] : this.ahead;
     this.#hasRun = true;
     const running = this.thread.run(
-      { kind: "run", snapshot: this.pinned, draft: this.id, ahead, tasks: this.#vectors.restrict(tasks) },
+      { kind: "run", snapshot: this.pinned, draft: this.id, ahead, tasks },
       clients,
     );
     return clients.some(({ isUnlimited }) => isUnlimited)
@@ -45,8 +42,6 @@ export class WorkerAttempt extends Attempt {
   /** Commits the changes of the last run. */
   async finish(ran: Ran, turn: Turn): Promise<void> {
     this.#isSettled = ran.isSettled;
-    if (ran.changes !== null && this.#vectors.isInDoubt && !(await this.#vectors.confirm()))
-      throw new Skipped();
     await this.commit(ran, turn, { nextPiece: () => this.thread.nextPiece() });
   }
 

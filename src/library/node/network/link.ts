@@ -39,8 +39,6 @@ export interface LinkEvents {
    * orderly close.
    */
   onClosed(link: Link, code: string): void;
-  /** The system has taken a part of a long frame. It buffers megabytes, so this says little about a slow link. */
-  onSending(link: Link): void;
   /** Frames are arriving in parts, so those behind them are delayed. */
   onReceiving(link: Link, progress: LinkProgress): void;
   /** The other side has answered a ping after this many milliseconds. */
@@ -202,7 +200,6 @@ export class Link {
       this.#writing = false;
       this.#queued -= cost;
       this.#progressAt = performance.now();
-      if (cost === 0 && !this.#dropped) this.#events.onSending(this);
       this.#pump();
     });
   }

@@ -10,7 +10,6 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { TcpLab } from "../../../../test/support/tcp-lab.js";
 import { until } from "../../../../test/support/until.js";
-import { SINCE } from "../../../base/protocol-versions.js";
 import { numbered, startRecorder } from "../../replica/network-contract.js";
 import { FRAME_KINDS } from "../../wire/frame.js";
 import { decodeNumber, encodeBare } from "../../wire/handshake.js";
@@ -279,24 +278,21 @@ test("traffic and lost messages are counted for each member, over all its links"
   assert.ok(of(2).sentBytes > sentBytes && of(2).receivedBytes > receivedBytes);
 });
 
-for (const knownVersion of [SINCE.progressReports, SINCE.progressReports - 1]) {
-  const isTold = knownVersion >= SINCE.progressReports;
-  test(`the receiver of a slow message ${isTold ? "tells its sender" : "sends an older release no report"}`, async () => {
-    lab = await TcpLab.open({}, [1, 2]);
-    const one = await startRecorder(lab, 1, { knownVersion });
-    const two = await startRecorder(lab, 2, { knownVersion });
-    await lab.until("they are connected", () => one.isUp(2) && two.isUp(1));
-    lab.delayMs = 60;
-    // Each fits into one write, which the system takes at once.
-    const message = { kind: "genesis", bytes: new Uint8Array(200_000) } as const;
-    for (let i = 0; i < 5; i += 1) one.network.send([2], message);
-    await lab.until("they arrive", () => two.messages.length === 5);
-    two.network.send([1], { kind: "genesis", bytes: new Uint8Array(1) });
-    await lab.until("the reply arrives", () => one.messages.length === 1);
-    assert.deepEqual([two.carried.has(1), one.carried.has(2)], [true, isTold]);
-    assert.equal(lab.counters.badFrames, 0);
-  });
-}
+test("the receiver of a slow message tells its sender", async () => {
+  lab = await TcpLab.open({}, [1, 2]);
+  const one = await startRecorder(lab, 1);
+  const two = await startRecorder(lab, 2);
+  await lab.until("they are connected", () => one.isUp(2) && two.isUp(1));
+  lab.delayMs = 60;
+  // Each fits into one write, which the system takes at once.
+  const message = { kind: "genesis", bytes: new Uint8Array(200_000) } as const;
+  for (let i = 0; i < 5; i += 1) one.network.send([2], message);
+  await lab.until("they arrive", () => two.messages.length === 5);
+  two.network.send([1], { kind: "genesis", bytes: new Uint8Array(1) });
+  await lab.until("the reply arrives", () => one.messages.length === 1);
+  assert.deepEqual([two.carried.has(1), one.carried.has(2)], [true, true]);
+  assert.equal(lab.counters.badFrames, 0);
+});
 
 test("a peer whose connection closes has hung up, but not one that is silent", async () => {
   lab = await TcpLab.open({ silenceMs: 1000 });

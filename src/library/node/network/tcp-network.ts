@@ -4,7 +4,6 @@
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
 import { type HostPort, hostPortText, parseHostPort } from "../../../base/host-port.js";
-import { SINCE } from "../../../base/protocol-versions.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { clearInterval, performance, setInterval, type Timer } from "../../../runtime/timers.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
@@ -84,12 +83,9 @@ export class TcpNetwork implements Network {
       onBadFrame: (link, fault) => this.#onBadFrame(link, `${fault} frame`),
       onTls: (link) => this.#onTls(link),
       onClosed: (link, code) => this.#onClosed(link, code),
-      onSending: (link) => {
-        if (this.#isMain(link) && !knowsProgressReports(link)) this.#reception.handlers.onCarrying(link.peer);
-      },
       onReceiving: (link, progress) => {
         if (!this.#isMain(link)) return;
-        if (knowsProgressReports(link)) link.tell(encodeProgress(progress));
+        link.tell(encodeProgress(progress));
         this.#reception.handlers.onCarrying(link.peer, progress);
       },
       onRoundTrip: (link, ms) => this.#traffic.roundTrip(link, ms),
@@ -509,10 +505,6 @@ export class TcpNetwork implements Network {
       });
     }
   }
-}
-
-function knowsProgressReports({ hello }: Link): boolean {
-  return hello !== null && hello.knownVersion >= SINCE.progressReports;
 }
 
 function addressOf(replica: ReplicaId, text: string): HostPort {

@@ -21,7 +21,6 @@ export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal)
   const { replica, objects, runner } = group;
   const runEffect = effectsWithSuspicion(group, cluster, term);
   const keepRefusal = async (call: RefusedCall): Promise<boolean> =>
-    !objects.knowsFinalRefusals ||
     (await cluster.perform(shardOf(call.id, cluster.shards), { kind: "keepRefusal", call })) === true;
   const attemptAndRecord = async (id: string): Promise<void> => {
     // The program does not run within the scan of the table.
@@ -60,11 +59,10 @@ export function effectWork(group: Group, cluster: Cluster, term: PlatformSignal)
 
 /** If this fails, the next attempt gets the same refusals, and so they are forgotten after that one. */
 async function forgetRefusals(
-  { replica, objects }: Group,
+  { replica }: Group,
   cluster: Cluster,
   calls: readonly RefusedCall[],
 ): Promise<void> {
-  if (!objects.knowsFinalRefusals) return;
   await failsUnlessBusy(replica, "forget the refusals of an effect", () =>
     Promise.all(
       calls.map((call) => cluster.perform(shardOf(call.id, cluster.shards), { kind: "forgetRefusal", call })),

@@ -3,7 +3,6 @@
 // Rule 8: nobody learns how a transaction has ended until all that it ran on top of is applied.
 
 import { assert } from "../../../../base/assert.js";
-import { allKnow } from "../../../../base/protocol-versions.js";
 import { waitUntil } from "../../../../library/for-products/replicas.js";
 import { FIRST_ID, type StateId } from "../../../blocks/blocks.js";
 import { decodeHandover, encodeHandover, type Link } from "../../../blocks/changes/links.js";
@@ -158,9 +157,7 @@ export class Chain {
     if (this.#received !== null || position === undefined) return this.#received ?? new Uint8Array(0);
     const last = this.ahead.at(-1)?.id ?? position;
     const links = this.#links.slice(0, 1 + this.#links.findIndex(({ id }) => id === last));
-    const time = allKnow(this.#replica.roster, "timeWithLock")
-      ? storeOf(this.#replica)?.time.value
-      : undefined;
+    const time = storeOf(this.#replica)?.time.value;
     return encodeHandover({ start: links[0]?.base ?? position, links, time });
   }
 
