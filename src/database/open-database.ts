@@ -85,8 +85,8 @@ interface LocalHost extends ReplicaHost {
 function startInThisThread(setup: Setup): LocalHost {
   const [programEnd, replicaEnd] = queueChannel((receive) => setImmediate(receive));
   // Most programs never need the replica's code in this thread.
-  const administered = import("./replica/run-replica.js").then(({ runReplica }) =>
-    runReplica(setup, replicaEnd, null),
+  const administered = import("./replica/run-replica.js").then(
+    ({ runReplica }) => runReplica(setup, replicaEnd, null).administered,
   );
   const died = new Promise<Error>((onDeath) => void administered.catch(onDeath));
   return { end: programEnd, died, administered };

@@ -96,7 +96,7 @@ export const LAYOUT: Layout = {
     "src/playground": words("page model"),
     "src/transport": words("sockets grpc http2 tls proto"),
     "src/paxos": words("teaching paxos.ts describe.ts steps roles cluster terms"),
-    "verify/server": words("clients checks world situations.ts"),
+    "verify/server": words("clients checks situations.ts"),
     "verify/sim": words("cli runs trials faults world observer history"),
   },
   legacy: {

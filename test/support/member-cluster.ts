@@ -13,10 +13,10 @@ import { type EtcdServer, type ServerOptions, startEtcdServer } from "../../src/
 import type { KvMachine } from "../../src/server/kv/machine.js";
 import { Member, type MemberPlan } from "../../src/server/member/member.js";
 import { Dice } from "../../verify/dice.js";
-import type { Machine } from "../../verify/server/world/machine.js";
-import { RunLog } from "../../verify/server/world/run-log.js";
-import { drawSettings } from "../../verify/server/world/settings.js";
-import { Site } from "../../verify/server/world/site.js";
+import type { Machine } from "../../verify/world/machine.js";
+import { RunLog } from "../../verify/world/run-log.js";
+import { drawSettings } from "../../verify/world/settings.js";
+import { Site } from "../../verify/world/site.js";
 import { FollowingQueue } from "./following-queue.js";
 import { connect } from "./grpc-calls.js";
 

@@ -11,7 +11,7 @@ import type { HeaderList } from "../../src/transport/http2/header-lists.js";
 import { DEFAULT_CONNECTION_LIMITS } from "../../src/transport/http2/limits.js";
 import { CLIENT_LIMITS, type GrpcChannel } from "../../src/transport/sockets/grpc-channel.js";
 import { unpack } from "../../src/transport/sockets/unpack.js";
-import type { Process } from "../server/world/process.js";
+import type { Process } from "../world/process.js";
 import type { World } from "./world.js";
 
 const TICK_MS = 1000;

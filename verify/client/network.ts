@@ -13,7 +13,7 @@ import type { RequestHead } from "../../src/transport/grpc/server-call.js";
 import type { HeaderList } from "../../src/transport/http2/header-lists.js";
 import { type GrpcChannel, NoAnswer, NotHttp2 } from "../../src/transport/sockets/grpc-channel.js";
 import { ENCODINGS, unpack } from "../../src/transport/sockets/unpack.js";
-import type { Process } from "../server/world/process.js";
+import type { Process } from "../world/process.js";
 import { Connection } from "./connection.js";
 import type { World } from "./world.js";
 

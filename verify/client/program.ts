@@ -3,7 +3,7 @@ import type { CallOptions } from "../../src/client/api/call-options.js";
 import type { Client } from "../../src/client/api/client.js";
 import { ClientError, Closed, ClusterChanged, InvalidArgument } from "../../src/client/api/errors.js";
 import { connectOn } from "../../src/client/assemble-client.js";
-import { CountingLife, DRIFT } from "../server/world/process.js";
+import { CountingLife, DRIFT } from "../world/process.js";
 import type { Connection } from "./connection.js";
 import type { Network } from "./network.js";
 import type { World } from "./world.js";

@@ -2,9 +2,9 @@
 
 import { Dice } from "../dice.js";
 import { Truth } from "../server/checks/truth.js";
-import { RunLog } from "../server/world/run-log.js";
-import { drawSettings, type Settings } from "../server/world/settings.js";
-import { Site } from "../server/world/site.js";
+import { RunLog } from "../world/run-log.js";
+import { drawSettings, type Settings } from "../world/settings.js";
+import { Site } from "../world/site.js";
 import type { Situation } from "./situations.js";
 
 /** All keys that clients read and watch begin with this. */

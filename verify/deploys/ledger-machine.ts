@@ -1,9 +1,9 @@
 // A machine of the simulated server's world that runs the ledger in place of a member.
 import { createReplicaWith } from "../../src/library/create-replica.js";
 import type { ReplicaEvents } from "../../src/library/replica/status.js";
-import { Machine } from "../server/world/machine.js";
-import { Process } from "../server/world/process.js";
-import type { Site } from "../server/world/site.js";
+import { Machine } from "../world/machine.js";
+import { Process } from "../world/process.js";
+import type { Site } from "../world/site.js";
 import { type Ledger, ledgerWith } from "./program.js";
 
 export type Fault = ReplicaEvents["fault"];

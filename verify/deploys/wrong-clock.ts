@@ -1,7 +1,7 @@
 // An operator gives one machine a wrong clock, while it runs or before it starts. That must not move the cluster's time
 // ahead, and a fault must name the replica. A single replica has no other clock to go by, and needs the way back.
 import { demand } from "../server/checks/answers.js";
-import { DRIFT } from "../server/world/process.js";
+import { DRIFT } from "../world/process.js";
 import type { Entry } from "./program.js";
 import type { World } from "./world.js";
 

@@ -1,6 +1,6 @@
 // Draws the arguments of commands, with all that they will cause: alarms, effects and messages.
 import type { Dice } from "../dice.js";
-import type { Site } from "../server/world/site.js";
+import type { Site } from "../world/site.js";
 import {
   type Action,
   type Address,

@@ -13,7 +13,7 @@ import type { ObjectMachine } from "../../src/objects/object-machine.js";
 import { type Execution, Executions } from "../../src/testing/executions.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import { demand } from "../server/checks/answers.js";
-import type { Site } from "../server/world/site.js";
+import type { Site } from "../world/site.js";
 import type { Model } from "./model.js";
 import { type Invocation, type TypeName, versionIn } from "./program.js";
 

@@ -7,7 +7,7 @@ import type { PassingTime } from "../../src/testing/passing-time.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
 import type { Dice } from "../dice.js";
-import type { Site } from "../server/world/site.js";
+import type { Site } from "../world/site.js";
 
 const COMMIT_MS = [100, 1000, 3000];
 

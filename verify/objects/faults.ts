@@ -3,7 +3,7 @@
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../src/library/replica/members/member-error.js";
 import { injects } from "../search/current-run.js";
-import type { Site } from "../server/world/site.js";
+import type { Site } from "../world/site.js";
 import type { Cluster } from "./cluster.js";
 import type { NodeMachine, Running } from "./node-machine.js";
 

@@ -4,7 +4,7 @@ import { isDeepStrictEqual } from "node:util";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
 import type { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
-import { DRIFT } from "../server/world/process.js";
+import { DRIFT } from "../world/process.js";
 import { tolerate } from "./callers.js";
 import type { Cluster } from "./cluster.js";
 import type { Running } from "./node-machine.js";

@@ -1,6 +1,6 @@
 // The releases of a run go forwards and backwards, node by node. The last one may wait until the cluster has shown that
 // the work which the one before blocks delays no other.
-import type { Site } from "../server/world/site.js";
+import type { Site } from "../world/site.js";
 import type { Callers } from "./callers.js";
 import type { Causes } from "./causes.js";
 import type { Cluster } from "./cluster.js";

@@ -1,5 +1,5 @@
 // The trial with a minority that stays sick, for nodes with or without shards.
-import { serveBesideSickMinority } from "../server/sick-minority.js";
+import { serveBesideSickMinority } from "../world/sick-minority.js";
 import { type Callers, tolerate } from "./callers.js";
 import type { Cluster } from "./cluster.js";
 import type { Running } from "./node-machine.js";

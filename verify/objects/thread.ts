@@ -1,8 +1,8 @@
 // The thread of a node, in virtual time: a slow command keeps it busy, a time limit stops such a command, and an
 // endless one without a limit freezes the process.
 import type { Stopwatch } from "../../src/objects/machine/time-limit.js";
-import type { CountingLife } from "../server/world/process.js";
-import type { RunLog } from "../server/world/run-log.js";
+import type { CountingLife } from "../world/process.js";
+import type { RunLog } from "../world/run-log.js";
 import { FOR_EVER, type Invocation } from "./program.js";
 
 const LOOK_MS = 10;

@@ -71,19 +71,19 @@ const SEEDED = {
   },
   server: {
     what: "the whole member of the etcd server, with features drawn at random",
-    folders: ["verify/archive", "verify/server", "verify/sim"],
+    folders: ["verify/archive", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../server/search.js")).search,
     suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-300"], nightly: [newSeeds(5000)] },
   },
   client: {
     what: "synod/client against that server",
-    folders: ["verify/client", "verify/server", "verify/sim"],
+    folders: ["verify/client", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../client/search.js")).search,
     suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-80"], nightly: [newSeeds(2000)] },
   },
   deploys: {
     what: "a jsonMachine with edited commands and wrong clocks",
-    folders: ["verify/deploys", "verify/server", "verify/sim"],
+    folders: ["verify/deploys", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../deploys/search.js")).search,
     suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-300"], nightly: [newSeeds(3000)] },
   },
@@ -143,7 +143,7 @@ const SEEDED = {
   },
   objects: {
     what: "objects against a model",
-    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim"],
+    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../objects/search.js")).search,
     needsSqlite: true,
     suites: {
@@ -155,7 +155,7 @@ const SEEDED = {
   },
   shards: {
     what: "the same with shards, on nodes that come and go",
-    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim"],
+    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../objects/shards/search.js")).search,
     needsSqlite: true,
     suites: {
@@ -167,7 +167,7 @@ const SEEDED = {
   },
   "shard-trials": {
     what: "a new sharded cluster under a single fault, such as a full disk or a lost zone",
-    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim"],
+    folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../objects/shards/trial-search.js")).search,
     needsSqlite: true,
     suites: { ci: ["--seeds 1-60"], nightly: [newSeeds(1000)] },

@@ -1,7 +1,7 @@
 // Copies of a discovered cluster's disks run on the same network, with the same secret and token. They must never mix
 // with the originals (G10, G11). They are a site of their own, so links between the two are judged instead of made.
-import type { Machine } from "./world/machine.js";
-import { Site } from "./world/site.js";
+import type { Machine } from "../world/machine.js";
+import { Site } from "../world/site.js";
 
 const LOOK_MS = 100;
 const TWIN_MS = 2000;

@@ -3,9 +3,9 @@
 
 import type { Dice } from "../dice.js";
 import { injects } from "../search/current-run.js";
+import type { Machine } from "../world/machine.js";
+import type { Dns, Site } from "../world/site.js";
 import type { Operator } from "./operator.js";
-import type { Machine } from "./world/machine.js";
-import type { Dns, Site } from "./world/site.js";
 
 const DNS: readonly Dns[] = ["true", "true", "any", "split", "split"];
 export const FAULTS_MS = 10_000;

@@ -1,10 +1,11 @@
 // An operator restarts the leader again and again, and overlooks that another member's disk is full. While a majority
 // has room, writes must go on.
+
+import type { Machine } from "../world/machine.js";
 import { demand } from "./checks/answers.js";
 import { Client, ifRefused } from "./clients/client.js";
 import type { Ground } from "./clients/ground.js";
 import { put } from "./clients/writes.js";
-import type { Machine } from "./world/machine.js";
 
 const RESTARTS = 3;
 const LOOK_MS = 50;

@@ -1,7 +1,7 @@
 // An operator puts last night's copy of one member's disk back, and restarts members until it might work. The copy has
 // forgotten votes, so it must stay out (G2), whoever restarts how often.
-import { Machine } from "./world/machine.js";
-import type { Site } from "./world/site.js";
+import { Machine } from "../world/machine.js";
+import type { Site } from "../world/site.js";
 
 const LOOK_MS = 100;
 /** Long enough for all members to start and connect. */

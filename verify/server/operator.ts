@@ -2,9 +2,9 @@
 // because under faults any call may fail or have its effect unnoticed.
 
 import { memberIdOf } from "../../src/server/etcd/calls/member-id.js";
+import type { Machine } from "../world/machine.js";
+import type { Site } from "../world/site.js";
 import { CLUSTER, type Client, ifRefused } from "./clients/client.js";
-import type { Machine } from "./world/machine.js";
-import type { Site } from "./world/site.js";
 
 const LOOK_MS = 300;
 

@@ -1,10 +1,10 @@
 // A member of a healthy cluster is stopped in order while calls arrive. None of them may fail because of that.
 import { bytesOfLatin1 } from "../../src/base/latin1.js";
+import type { Machine } from "../world/machine.js";
 import { demand } from "./checks/answers.js";
 import { type Client, ifRefused, isFinal, KV, LEASE, LOCK } from "./clients/client.js";
 import { allOf, type Ground, someKey } from "./clients/ground.js";
 import { put } from "./clients/writes.js";
-import type { Machine } from "./world/machine.js";
 
 const CALLS_BEFORE = 12;
 const MOST_CALLS = 100;

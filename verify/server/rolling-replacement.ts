@@ -1,9 +1,10 @@
 // All machines of a discovered cluster are replaced by others with new names, as by an auto scaling group: in any order
 // and at any pace, but each step only when the new machines of the last one have said that they are ready (G9).
+
+import type { Machine } from "../world/machine.js";
+import type { Site } from "../world/site.js";
 import { demand } from "./checks/answers.js";
 import type { Operator } from "./operator.js";
-import type { Machine } from "./world/machine.js";
-import type { Site } from "./world/site.js";
 
 const LOOK_MS = 10;
 const READY_MS = 30_000;

@@ -2,11 +2,11 @@
 import { bytesOfLatin1, latin1OfBytes } from "../../src/base/latin1.js";
 import { memberIdOf } from "../../src/server/etcd/calls/member-id.js";
 import type { Dice } from "../dice.js";
+import type { Machine } from "../world/machine.js";
+import type { RunLog } from "../world/run-log.js";
+import type { Settings } from "../world/settings.js";
+import { Site } from "../world/site.js";
 import { CLUSTER, type Client, ifRefused, KV } from "./clients/client.js";
-import type { Machine } from "./world/machine.js";
-import type { RunLog } from "./world/run-log.js";
-import type { Settings } from "./world/settings.js";
-import { Site } from "./world/site.js";
 
 const ALL_KEYS = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 

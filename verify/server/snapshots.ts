@@ -4,12 +4,12 @@
 import { allKnow, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import { OUSTED_NAME } from "../../src/library/replica/health/ousted-file.js";
 import { type Dice, streamOf } from "../dice.js";
+import { Machine } from "../world/machine.js";
+import type { RunLog } from "../world/run-log.js";
+import { drawSettings, nameOf, type Settings } from "../world/settings.js";
+import type { Site } from "../world/site.js";
 import { Client } from "./clients/client.js";
 import { keysAt, putKey, replaceMember, siteOf } from "./side-cluster.js";
-import { Machine } from "./world/machine.js";
-import type { RunLog } from "./world/run-log.js";
-import { drawSettings, nameOf, type Settings } from "./world/settings.js";
-import type { Site } from "./world/site.js";
 
 const STEP_MS = 100;
 const PATIENCE_MS = 60_000;

@@ -2,7 +2,7 @@
 // members of a cluster that exists, so a start that tries this is refused: it would serve alone, or wait for good.
 
 import { DataDirectoryError } from "../../library/for-products/errors.js";
-import { NODE_PLATFORM, type Platform, type ReplicaNetwork } from "../../library/for-products/replicas.js";
+import type { Platform, ReplicaNetwork } from "../../library/for-products/replicas.js";
 import { readStored, type StoredIdentity } from "../../library/for-products/storage.js";
 import { HOW_TO_GROW, NO_ADDRESS, type Setup } from "../border/setup.js";
 
@@ -15,11 +15,11 @@ export const NO_NETWORK: ReplicaNetwork = {
 };
 
 /** Compares the options with the directory once that is locked, and before they are saved in it. */
-export function platformCheckingMembers(setup: Setup): Platform {
+export function platformCheckingMembers(platform: Platform, setup: Setup): Platform {
   return {
-    ...NODE_PLATFORM,
+    ...platform,
     storage: (place) => (prepare) =>
-      NODE_PLATFORM.storage(place)(async (disk, findNested) => {
+      platform.storage(place)(async (disk, findNested) => {
         const prepared = await prepare(disk, findNested);
         checkMembers(setup, await readStored(disk));
         return prepared;

@@ -1,32 +1,35 @@
-// Starts a database replica in the current Node.js thread, and serves the program over a channel.
-import { NodeClock } from "../../library/for-products/files.js";
-import { NODE_PLATFORM, startReplica } from "../../library/for-products/replicas.js";
+// Starts a database replica in the current thread, and serves the program over a channel.
+import type { Clock } from "../../base/clock.js";
+import { startReplica } from "../../library/for-products/replicas.js";
 import { type ChannelEnd, Updates, withProviders } from "../../library/for-products/threads.js";
-import { pagesFolder } from "../blocks/files/node-disk.js";
-import { IN_MEMORY, type Setup } from "../border/setup.js";
+import type { Setup } from "../border/setup.js";
 import { SharedState } from "../border/shared-state.js";
 import { MemoryBudget } from "../engine/memory-budget.js";
 import { slowLogOf } from "../tasks/observations.js";
-import { partsInMemory } from "./in-memory.js";
 import { NO_NETWORK, platformCheckingMembers } from "./lone-replica.js";
-import { nodePageMachine } from "./pages/node-machine.js";
+import type { PageReplica } from "./pages/machine.js";
 import { Pages } from "./pages/pages.js";
-import { watchRoom } from "./room-alarm.js";
+import { type DatabasePlatform, nodePlatform } from "./platform.js";
 import { ProgramClock } from "./serving/program-clock.js";
 import { type Served, type ServedParts, serveProgram } from "./serving/serve-program.js";
 import { Sessions } from "./sessions/sessions.js";
-import { nodeInspector, nodeThreads } from "./workers/node-threads.js";
+
+export interface RunningReplica extends Pick<Served, "administered"> {
+  readonly replica: PageReplica;
+  readonly sessions: Sessions;
+}
 
 /** `ownThread` is null if the program runs in this thread too. */
 export function runReplica(
   setup: Setup,
   end: ChannelEnd,
   ownThread: Pick<ServedParts, "onEnvironment"> | null,
-): Served["administered"] {
-  const { replica: checked, sql, isLone, module } = setup;
-  const isInMemory = checked.dataDir === IN_MEMORY;
-  const programClock = new ProgramClock(NODE_PLATFORM.clock, setup.clock);
-  const clock = Object.assign(new NodeClock(), ownThread && { wallNow: () => programClock.wallNow() });
+  platform: DatabasePlatform = nodePlatform(setup),
+): RunningReplica {
+  const { replica: checked, sql, isLone } = setup;
+  const ownClock = platform.ofReplica.clock;
+  const programClock = new ProgramClock(ownClock, setup.clock);
+  const clock = ownThread === null ? ownClock : withTimeOfDay(ownClock, programClock);
   const updates = new Updates(clock);
   const logger = setup.hasLogger ? updates.logger : undefined;
   const closing = new AbortController();
@@ -39,12 +42,7 @@ export function runReplica(
       return program.ask("credentials", option);
     },
   );
-  const { own, ...files } = isInMemory
-    ? partsInMemory(module)
-    : {
-        own: { waitsForLock: true, checksReplay: true },
-        machine: nodePageMachine(nodeInspector(module, closing.signal)),
-      };
+  const { own, ...files } = platform.storedParts(closing.signal);
   const started = startReplica({
     ...checked,
     ...files,
@@ -52,7 +50,7 @@ export function runReplica(
     own: {
       ...own,
       reportsBlockedLoop: checked.network !== null,
-      platform: { ...platformCheckingMembers(setup), clock },
+      platform: { ...platformCheckingMembers(platform.ofReplica, setup), clock },
       warn: (text) => updates.warn(text),
     },
     backupPlan: stores.backups,
@@ -62,8 +60,7 @@ export function runReplica(
   });
   const { replica } = started;
   const pages = new Pages(replica);
-  const workers = nodeThreads(module, pages, isInMemory ? null : pagesFolder(checked.dataDir));
-  const sessions: Sessions = new Sessions(replica, pages, workers, {
+  const sessions: Sessions = new Sessions(replica, pages, platform.threads(pages), {
     ...sql,
     // No other replica can commit anything that this one would miss.
     ...(isLone && { maxAgeMs: Number.POSITIVE_INFINITY }),
@@ -74,15 +71,36 @@ export function runReplica(
       logger.warn({ replica: replica.options.id, ...fields }, text),
     );
   if (!isLone)
-    watchRoom(replica, sessions.context, checked.dataDir).catch((error: unknown) =>
-      replica.report("free disk space is no longer being monitored", error),
-    );
+    platform
+      .watchRoom(replica, sessions.context)
+      .catch((error: unknown) => replica.report("free disk space is no longer being monitored", error));
   const onClosing = (): void =>
     closing.abort(new Error("the database was closed before the file had been checked"));
   const shared = new SharedState(setup.words);
   const { program, administered }: Served = serveProgram(
-    { ...started, ...ownThread, sessions, shared, programClock, updates, onClosing, admin: checked.admin },
+    {
+      ...started,
+      ...ownThread,
+      sessions,
+      shared,
+      programClock,
+      updates,
+      onClosing,
+      admin: checked.admin,
+      limits: platform.limits,
+    },
     end,
   );
-  return administered;
+  return { administered, replica, sessions };
+}
+
+/** A test may fake the time of day in the program's thread, and expects SQL to have the same. */
+function withTimeOfDay(own: Clock, program: ProgramClock): Clock {
+  return {
+    now: () => own.now(),
+    wallNow: () => program.wallNow(),
+    at: (at, task) => own.at(at, task),
+    cancel: (handle) => own.cancel(handle),
+    soon: (task) => own.soon(task),
+  };
 }

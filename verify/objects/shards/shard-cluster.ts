@@ -8,7 +8,7 @@ import { idOf, shardOf } from "../../../src/objects/machine/ids.js";
 import type { NodeReport } from "../../../src/objects/shards/mesh/reports.js";
 import type { Dice } from "../../dice.js";
 import { demand } from "../../server/checks/answers.js";
-import type { Settings } from "../../server/world/settings.js";
+import type { Settings } from "../../world/settings.js";
 import { Cluster } from "../cluster.js";
 import { FAULTS_MS } from "../faults.js";
 import type { NodeMachine, Running } from "../node-machine.js";

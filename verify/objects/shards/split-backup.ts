@@ -13,7 +13,7 @@ import type { ClusterConfig } from "../../../src/paxos/cluster/genesis.js";
 import { driver } from "../../../src/sqlite/machines-for-tests.js";
 import { withMachine } from "../../../src/testing/machine-folder.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
-import type { Site } from "../../server/world/site.js";
+import type { Site } from "../../world/site.js";
 import { offlineProgram } from "../program.js";
 
 export interface SplitBackup {

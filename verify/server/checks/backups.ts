@@ -11,8 +11,8 @@ import { MemoryRecordStore } from "../../../src/server/kv/records/memory-record-
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import { RangeRequest } from "../../../src/transport/proto/gen/rpc.js";
 import type { Dice } from "../../dice.js";
-import { DRIFT } from "../world/process.js";
-import type { RunLog } from "../world/run-log.js";
+import { DRIFT } from "../../world/process.js";
+import type { RunLog } from "../../world/run-log.js";
 import { checkRange, demand } from "./answers.js";
 import type { Floor, Truth } from "./truth.js";
 

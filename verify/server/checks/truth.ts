@@ -8,9 +8,9 @@ import type { Caller } from "../../../src/server/kv/state/accounts.js";
 import { CHANGE_BYTES, LEASE_BYTES, NOT_COUNTED } from "../../../src/server/kv/state/cluster-limits.js";
 import type { KvCommand, KvResult } from "../../../src/server/kv/state/commands.js";
 import { type KeyChange, KeyHistory } from "../../sim/observer/key-history.js";
-import { DRIFT } from "../world/process.js";
-import type { RunLog } from "../world/run-log.js";
-import type { Settings } from "../world/settings.js";
+import { DRIFT } from "../../world/process.js";
+import type { RunLog } from "../../world/run-log.js";
+import type { Settings } from "../../world/settings.js";
 import { NaiveRights, prefixOf } from "./naive-rights.js";
 
 /** What clients had been told when a call began. Its answer must not go back behind that. */

@@ -4,8 +4,8 @@ import { concatBytes } from "../../../src/base/bytes.js";
 import type { Dispatch, Origin } from "../../../src/server/etcd/calls/dispatch.js";
 import type { Method } from "../../../src/server/etcd/calls/service.js";
 import { GrpcCode, GrpcError } from "../../../src/transport/grpc/codes.js";
-import type { Process } from "../world/process.js";
-import type { RunLog } from "../world/run-log.js";
+import type { Process } from "../../world/process.js";
+import type { RunLog } from "../../world/run-log.js";
 
 const LATENCY_MS = 0.3;
 /** The server's limit for unary calls, which its transport keeps. */

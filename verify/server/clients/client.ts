@@ -9,8 +9,8 @@ import { LockDefinition } from "../../../src/transport/proto/gen/lock.js";
 import * as rpc from "../../../src/transport/proto/gen/rpc.js";
 import { SessionDefinition } from "../../../src/transport/proto/gen/session.js";
 import { InvariantBroken } from "../../sim/observer/ghost.js";
-import type { Machine } from "../world/machine.js";
-import type { Site } from "../world/site.js";
+import type { Machine } from "../../world/machine.js";
+import type { Site } from "../../world/site.js";
 import { Call, type CallOptions } from "./call.js";
 
 const SERVICES = {

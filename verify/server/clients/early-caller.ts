@@ -1,8 +1,8 @@
 // A client without a login that asks each member for keys from the moment that it starts. Such a member goes through
 // old states, in which authentication may have been off.
 import type { KvMachine } from "../../../src/server/kv/machine.js";
+import type { Machine } from "../../world/machine.js";
 import { demand } from "../checks/answers.js";
-import type { Machine } from "../world/machine.js";
 import { Client, ifRefused, KV, MAINTENANCE, WATCH } from "./client.js";
 import { allOf, type Ground } from "./ground.js";
 

@@ -1,9 +1,9 @@
 // What all clients of a run share, and the keys that they use.
 import { bytesOfLatin1 } from "../../../src/base/latin1.js";
 import type { Dice } from "../../dice.js";
+import type { Site } from "../../world/site.js";
 import type { Backups } from "../checks/backups.js";
 import type { Truth } from "../checks/truth.js";
-import type { Site } from "../world/site.js";
 
 export interface Ground {
   readonly site: Site;

@@ -2,8 +2,8 @@
 import { bytesOfLatin1, latin1OfBytes } from "../../../src/base/latin1.js";
 import { isDenial } from "../../../src/server/etcd/calls/errors.js";
 import type { GrpcError } from "../../../src/transport/grpc/codes.js";
+import { DRIFT } from "../../world/process.js";
 import { demand } from "../checks/answers.js";
-import { DRIFT } from "../world/process.js";
 import { type Client, ifRefused, LEASE, LOCK } from "./client.js";
 import type { Ground } from "./ground.js";
 import { put } from "./writes.js";

@@ -13,10 +13,10 @@ import {
   type RangeResponse,
   RangeRequest_SortOrder as SortOrder,
 } from "../../../src/transport/proto/gen/rpc.js";
+import type { Machine } from "../../world/machine.js";
+import { DRIFT } from "../../world/process.js";
 import { checkRange, demand } from "../checks/answers.js";
 import { prefixOf } from "../checks/naive-rights.js";
-import type { Machine } from "../world/machine.js";
-import { DRIFT } from "../world/process.js";
 import { type Client, isRefusal, KV, MAINTENANCE } from "./client.js";
 import { type Ground, someKey, someRange } from "./ground.js";
 

@@ -4,8 +4,8 @@ import { REFUSALS } from "../../../src/server/etcd/calls/errors.js";
 import { boundsOf } from "../../../src/server/kv/state/bounds.js";
 import type { WatchResponse } from "../../../src/transport/proto/gen/rpc.js";
 import { WatchGuarantees } from "../../sim/observer/watch-guarantees.js";
+import type { Machine } from "../../world/machine.js";
 import { demand } from "../checks/answers.js";
-import type { Machine } from "../world/machine.js";
 import { type Client, ifRefused, WATCH } from "./client.js";
 import { allOf, type Ground } from "./ground.js";
 

@@ -2,8 +2,8 @@
 // before it began, and a refused one never does.
 import { bytesOfLatin1, latin1OfBytes } from "../../../src/base/latin1.js";
 import { Compare_CompareResult, Compare_CompareTarget } from "../../../src/transport/proto/gen/rpc.js";
+import type { Machine } from "../../world/machine.js";
 import { checkKeys, checkRevision, demand, spanOf } from "../checks/answers.js";
-import type { Machine } from "../world/machine.js";
 import { type Client, ifRefused, isFinal, KV, SESSION } from "./client.js";
 import { type Ground, keyAt, newValue, PREFIXES, someKey, someRange } from "./ground.js";
 

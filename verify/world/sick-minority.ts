@@ -2,9 +2,9 @@
 // searches of the server and of objects share this trial.
 import { injects } from "../search/current-run.js";
 import { checkMajorityServes } from "../search/majority-serves.js";
-import type { LASTING_FAULTS } from "./situations.js";
-import type { Machine } from "./world/machine.js";
-import type { Site } from "./world/site.js";
+import type { LASTING_FAULTS } from "../server/situations.js";
+import type { Machine } from "./machine.js";
+import type { Site } from "./site.js";
 
 type LastingFault = (typeof LASTING_FAULTS)[number];
 

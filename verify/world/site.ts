@@ -1,7 +1,7 @@
 // The machines of one run, with their DNS and their network, and what must hold whatever happens to them.
 
-import type { Identity } from "../../../src/library/replica/ports.js";
-import { payloadIn } from "../../../src/library/wire/frame.js";
+import type { Identity } from "../../src/library/replica/ports.js";
+import { payloadIn } from "../../src/library/wire/frame.js";
 import {
   type Answer,
   decodeAnswer,
@@ -10,10 +10,10 @@ import {
   MAX_ANSWER_BYTES,
   type PeerInfo,
   type Reply,
-} from "../../../src/library/wire/newcomer.js";
-import { SimNetwork, UNWATCHED } from "../../../src/testing/virtual/network.js";
-import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
-import type { Dice } from "../../dice.js";
+} from "../../src/library/wire/newcomer.js";
+import { SimNetwork, UNWATCHED } from "../../src/testing/virtual/network.js";
+import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import type { Dice } from "../dice.js";
 import { Machine, type MachineContext, type Observer } from "./machine.js";
 import type { Hardware } from "./process.js";
 import type { RunLog } from "./run-log.js";

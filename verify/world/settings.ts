@@ -1,6 +1,6 @@
 // The settings of a run's cluster. Each feature is drawn on its own, so that every combination comes up.
-import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../../src/base/protocol-versions.js";
-import type { Dice } from "../../dice.js";
+import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
+import type { Dice } from "../dice.js";
 
 const SIZES = [1, 2, 3, 3, 3, 3, 5];
 

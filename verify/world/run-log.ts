@@ -1,10 +1,10 @@
 // The virtual time of a run, and what the run has found: its first violation, and the situations that it has reached.
 
-import { sleep } from "../../../src/base/wait.js";
-import { EventQueue } from "../../../src/testing/virtual/event-queue.js";
-import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
-import { trace } from "../../search/current-run.js";
-import type { Situation } from "../situations.js";
+import { sleep } from "../../src/base/wait.js";
+import { EventQueue } from "../../src/testing/virtual/event-queue.js";
+import { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import { trace } from "../search/current-run.js";
+import type { Situation } from "../server/situations.js";
 
 /** More events than this in a millisecond are an endless loop. */
 const MOST_EVENTS_PER_MS = 200_000;

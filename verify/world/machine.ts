@@ -1,19 +1,19 @@
 // A machine that runs the member that we ship, one process after the other. Its disk and store outlive the process, and
 // its address can change between starts.
 
-import { StateCorrupt } from "../../../src/library/machine/machine.js";
-import { Unavailable } from "../../../src/library/replica/calls/errors.js";
-import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
-import type { Logger } from "../../../src/library/replica/status.js";
-import { DataDirectoryError } from "../../../src/library/wal/data-directory-error.js";
-import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
-import { DiskReplacement, type Rejoining } from "../../../src/server/member/disk-replacement.js";
-import type { MemberHost } from "../../../src/server/member/host.js";
-import { LISTED_MS, Member, type MemberPlan } from "../../../src/server/member/member.js";
-import { keepRunning } from "../../../src/server/member/restarts.js";
-import type { Dice } from "../../dice.js";
-import { SimDisk } from "../../sim/world/disk.js";
-import { drawReplicaSizes, drawSegmentBytes } from "../../sizes.js";
+import { StateCorrupt } from "../../src/library/machine/machine.js";
+import { Unavailable } from "../../src/library/replica/calls/errors.js";
+import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
+import type { Logger } from "../../src/library/replica/status.js";
+import { DataDirectoryError } from "../../src/library/wal/data-directory-error.js";
+import { MemoryMedium } from "../../src/server/kv/records/memory-record-store.js";
+import { DiskReplacement, type Rejoining } from "../../src/server/member/disk-replacement.js";
+import type { MemberHost } from "../../src/server/member/host.js";
+import { LISTED_MS, Member, type MemberPlan } from "../../src/server/member/member.js";
+import { keepRunning } from "../../src/server/member/restarts.js";
+import type { Dice } from "../dice.js";
+import { SimDisk } from "../sim/world/disk.js";
+import { drawReplicaSizes, drawSegmentBytes } from "../sizes.js";
 import { SimDirectory } from "./directory.js";
 import { type HostSite, Process } from "./process.js";
 import { nameOf } from "./settings.js";

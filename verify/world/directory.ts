@@ -1,14 +1,14 @@
 // A machine's data directory as a whole: its files, its store, and the folders into which a member sets them aside. A
 // move is atomic, and a power failure may undo any that was not synced.
 
-import type { DataDirectory } from "../../../src/library/node/directory/set-aside.js";
-import { STORE_NAME } from "../../../src/library/node/directory/whole-directory.js";
-import { isMemberFile } from "../../../src/library/wal/member-files.js";
-import { IDENTITY_NAME } from "../../../src/library/wal/open-log.js";
-import { MemoryMedium } from "../../../src/server/kv/records/memory-record-store.js";
-import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
-import type { Dice } from "../../dice.js";
-import type { SimDisk } from "../../sim/world/disk.js";
+import type { DataDirectory } from "../../src/library/node/directory/set-aside.js";
+import { STORE_NAME } from "../../src/library/node/directory/whole-directory.js";
+import { isMemberFile } from "../../src/library/wal/member-files.js";
+import { IDENTITY_NAME } from "../../src/library/wal/open-log.js";
+import { MemoryMedium } from "../../src/server/kv/records/memory-record-store.js";
+import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import type { Dice } from "../dice.js";
+import type { SimDisk } from "../sim/world/disk.js";
 
 const STEP_MS = 0.5;
 
