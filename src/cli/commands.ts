@@ -210,4 +210,10 @@ export const COMMANDS: readonly CommandEntry[] = [
     programFlags: [],
     load: async () => (await import("./offline/reset-password-command.js")).resetPasswordCommand(),
   },
+  {
+    name: "forget-rivals",
+    description: "Makes a member forget another cluster that is gone for good",
+    programFlags: [],
+    load: async () => (await import("./offline/forget-rivals-command.js")).forgetRivalsCommand(),
+  },
 ];

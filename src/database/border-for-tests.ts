@@ -25,8 +25,9 @@ export interface SimulatedBorder {
   readonly died?: Promise<Error>;
 }
 
-export function programOf({ replica, machine }: PageLife, border: SimulatedBorder): ProgramSide {
-  const { sessions, threads, limits, logger, died, clock = replica.clock } = border;
+export function programOf(life: PageLife, border: SimulatedBorder): ProgramSide {
+  const { replica } = life;
+  const { sessions, limits, clock = replica.clock } = border;
   const [programEnd, replicaEnd] =
     border.channel ??
     queueChannel(
@@ -35,7 +36,6 @@ export function programOf({ replica, machine }: PageLife, border: SimulatedBorde
     );
   const shared = new SharedState();
   const readings = firstReadings(replica.options);
-  const readClock = (): ClockReading => ({ now: clock.now(), fakedWallNow: null });
   serveProgram(
     {
       replica,
@@ -43,15 +43,32 @@ export function programOf({ replica, machine }: PageLife, border: SimulatedBorde
       limits,
       admin: null,
       shared: new SharedState(shared.words),
-      programClock: new ProgramClock(replica.clock, readClock()),
+      programClock: new ProgramClock(replica.clock, readingOf(clock)),
       updates: new Updates(replica.clock),
       measurements: () => readings.measurements,
     },
     replicaEnd,
   );
+  return programSideOf(life, { ...border, clock, shared, end: programEnd });
+}
+
+export interface ProgramEnd extends Pick<SimulatedBorder, "sessions" | "threads" | "logger" | "died"> {
+  readonly clock: Clock;
+  readonly shared: SharedState;
+  readonly end: ChannelEnd;
+}
+
+function readingOf(clock: Clock): ClockReading {
+  return { now: clock.now(), fakedWallNow: null };
+}
+
+/** For a replica that already serves the other end of the channel. */
+export function programSideOf({ replica, machine }: PageLife, border: ProgramEnd): ProgramSide {
+  const { sessions, threads, logger, died, clock, shared, end } = border;
+  const readings = firstReadings(replica.options);
   const remote = new RemoteReplica(
-    { clock, shared, readings, readClock, logger, providers: new Map() },
-    { end: programEnd, ...(died && { died }) },
+    { clock, shared, readings, readClock: () => readingOf(clock), logger, providers: new Map() },
+    { end, ...(died && { died }) },
   );
   // Otherwise each fault would be a warning of the process.
   remote.remote.listeners.add("fault", () => {});

@@ -1,7 +1,6 @@
 // The rules of the border in races that the search seldom hits, in virtual time.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { addressOf } from "../../test/support/page-cluster.js";
 import { MAX_WAITING_NOTICES } from "../library/threads/updates.js";
 import { TestClient } from "../sql/hrana/client-for-tests.js";
 import { numbers, onCluster, type SqlReplica } from "./cluster-for-tests.js";
@@ -40,7 +39,7 @@ test("B1 notices: events that the program does not take in time are dropped and 
 test("B2 members: a change of the members shows as soon as its call resolves", () =>
   onCluster(async (_follower, { program }) => {
     const { remote } = program.replica;
-    await remote.forwarded.addMember({ address: addressOf(4) });
+    await remote.forwarded.addMember({ address: "replica-4:1" });
     assert.equal(remote.readings.members.length, 4);
   }));
 

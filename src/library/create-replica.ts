@@ -212,11 +212,11 @@ function findingOf<C, R, Q, A>(
   network: Network,
   replica: () => Replica<C, R, Q, A>,
 ): { mode?: StartMode; policy?: AutoMembership; network: Network } {
-  const { id, cluster, members, join, discovery, token, quorum } = checked;
+  const { id, cluster, members, join, discovery, token, quorum, dataDir } = checked;
   const { byName, several, shards } = checked.own;
   const { clock } = platform;
   if (discovery !== null) {
-    const settings = { ...discovery, token, quorum, shards, peerUrls: checked.about.peerUrls };
+    const settings = { ...discovery, token, quorum, shards, dataDir, peerUrls: checked.about.peerUrls };
     const ports = platform.discovery({
       ...discovery,
       listen: several?.listen ?? [discovery.listen],

@@ -1,24 +1,14 @@
-// Replicas with the shipped page machine in virtual time. Log and pages share a virtual disk, and so its space and its
-// power failures. The cluster notes what they execute, and fails if they differ, or if one stops without a reason.
+// Replicas with the shipped page machine in virtual time, for tests that script their faults. The cluster fails if they
+// execute different entries, or if one stops. The searches have a world of their own, in `verify/database/world/`.
 
 import assert from "node:assert/strict";
-import { FIRST_ID, type StateId } from "../../src/database/blocks/blocks.js";
 import type { Entry } from "../../src/database/blocks/changes/entry.js";
-import { Damaged, type PageDisk } from "../../src/database/blocks/files/disk.js";
+import type { PageDisk } from "../../src/database/blocks/files/disk.js";
 import { PAGE_SIZES, type PageSizes } from "../../src/database/blocks/sizes.js";
 import { PageMachine, type PageReplica } from "../../src/database/replica/pages/machine.js";
 import { Pages } from "../../src/database/replica/pages/pages.js";
 import type { Inspector } from "../../src/database/replica/pages/plain-files.js";
-import { StateCorrupt, type StateMachine } from "../../src/library/machine/machine.js";
-import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
-import { type RestoreSource, restore } from "../../src/library/replica/startup/restoring.js";
-import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
-import {
-  type ClusterConfig,
-  clusterIdOf,
-  defaultConfig,
-  restoredConfig,
-} from "../../src/paxos/cluster/genesis.js";
+import { type ClusterConfig, defaultConfig } from "../../src/paxos/cluster/genesis.js";
 import { PassingTime } from "../../src/testing/passing-time.js";
 import { VirtualDisk } from "../../src/testing/virtual/disk.js";
 import { VirtualHost } from "../../src/testing/virtual/host.js";
@@ -28,15 +18,10 @@ import { type Dice, streamOf } from "../../verify/dice.js";
 import { MemoryPageDisk } from "./page-disk.js";
 
 /** So short that a replica which was away for a moment needs a snapshot. */
-const LOG_SIZES = { segmentBytes: 32 << 10, tailBytes: 32 << 10, mostHeldBytes: 96 << 10 };
-/** No test damages that often, so with more, some damage is never mended. */
-const MOST_DAMAGE_REPORTS = 12;
-const IMPORT_SUM = "ab".repeat(32);
-/** No multiple of a block. */
-const IMPORT_CHUNK_BYTES = 10_000;
+export const LOG_SIZES = { segmentBytes: 32 << 10, tailBytes: 32 << 10, mostHeldBytes: 96 << 10 };
 
 /** For machines that neither import a file nor check a backup. */
-const NO_INSPECTOR: Inspector = {
+export const NO_INSPECTOR: Inspector = {
   adopt: () => Promise.reject(new Error("this test has no engine")),
   check: () => Promise.reject(new Error("this test has no engine")),
 };
@@ -73,46 +58,54 @@ export interface Executed {
   readonly at: number;
 }
 
-export interface ImportedFile {
-  readonly bytes: Uint8Array;
-  /** Gets each replica's copy, in place of the engine. */
-  inspect?(bytes: Uint8Array): Promise<void>;
-}
+/** Notes what replicas execute, and fails if they differ. */
+export class ExecutedEntries {
+  /** The entries of the log, in its order. */
+  readonly log: Executed[] = [];
+  readonly #time: PassingTime;
+  readonly #fail: (error: Error) => void;
+  /** Whether each entry was applied, by its slot and its place in that. */
+  readonly #results = new Map<string, boolean>();
 
-export function addressOf(id: number): string {
-  return `replica-${id}:1`;
-}
+  constructor(time: PassingTime, fail: (error: Error) => void) {
+    this.#time = time;
+    this.#fail = fail;
+  }
 
-function sourceOf({ bytes }: ImportedFile): RestoreSource {
-  return {
-    path: "imported.db",
-    slot: 1,
-    sum: IMPORT_SUM,
-    database: { migrations: undefined },
-    check: async () => {},
-    async *state() {
-      for (let at = 0; at < bytes.length; at += IMPORT_CHUNK_BYTES)
-        yield bytes.subarray(at, at + IMPORT_CHUNK_BYTES);
-    },
-  };
+  follow({ id, machine, replica }: PageLife): void {
+    let lastSlot = 0;
+    let place = 0;
+    replica.listenToExecution({
+      replaced: () => {
+        lastSlot = 0;
+      },
+      executed: (slot, payload, isApplied) => {
+        this.#time.queue.isStirred = true;
+        place = slot === lastSlot ? place + 1 : 0;
+        lastSlot = slot;
+        const known = this.#results.get(`${slot}.${place}`);
+        this.#results.set(`${slot}.${place}`, isApplied);
+        if (known === undefined)
+          this.log.push({ entry: machine.decode(payload), isApplied, at: this.#time.now() });
+        else if (known !== isApplied)
+          this.#fail(new Error(`agreement: replica ${id} differs in slot ${slot}`));
+      },
+    });
+    replica.on("fault", () => {
+      if (replica.fenceReason !== null) this.#fail(new Error(`agreement: ${replica.fenceReason}`));
+    });
+  }
 }
 
 export interface PageClusterOptions {
-  readonly witness?: number;
-  /** The first members start from it, and keep that option at every restart. */
-  readonly imported?: ImportedFile;
-  readonly seed?: number;
   readonly replicas?: number;
   readonly sizes?: PageSizes;
-  readonly requestTimeoutMs?: number;
-  readonly archivesLog?: boolean;
   /** Gets each life, to build on it as the product does. */
   readonly onStart?: (life: PageLife) => void;
 }
 
 interface Host {
   readonly dice: Dice;
-  readonly isWitness: boolean;
   readonly virtual: VirtualHost;
   readonly disk: VirtualDisk;
   life: PageLife | null;
@@ -121,76 +114,35 @@ interface Host {
 
 export class PageCluster {
   readonly time = new PassingTime();
-  /** The members whose machines are in use. */
-  ids: readonly number[];
-  /** Those that may find themselves removed. */
-  readonly leaving = new Set<number>();
-  /** The state with which the cluster has formed. */
-  firstId: StateId = FIRST_ID;
+  readonly ids: readonly number[];
   readonly sizes: PageSizes;
-  /** The entries of the log, in its order. */
-  readonly log: Executed[] = [];
-  /** The replicas whose files a test has damaged. They may say so, and are then started again. */
-  readonly damaged = new Set<number>();
-  /** What they have said. */
-  readonly damageReports: string[] = [];
   readonly #options: PageClusterOptions;
-  readonly #dice: Dice;
   readonly #config: ClusterConfig;
   readonly #network: SimNetwork;
-  readonly #hosts: Host[];
-  /** Whether each entry was applied, by its slot and its place in that. */
-  readonly #results = new Map<string, boolean>();
+  readonly #hosts: readonly Host[];
+  readonly #executed = new ExecutedEntries(this.time, (error) => this.#fail(error));
   #fail = (_error: Error): void => {};
 
   constructor(options: PageClusterOptions = {}) {
-    const { seed = 1, replicas = 3, sizes = PAGE_SIZES } = options;
+    const { replicas = 3, sizes = PAGE_SIZES } = options;
+    const { queue } = this.time;
+    const ofCluster = streamOf(1, "cluster");
     this.#options = options;
     this.sizes = sizes;
-    this.#dice = streamOf(seed, "cluster");
     this.ids = Array.from({ length: replicas }, (_, i) => i + 1);
-    const members = this.ids.map((id) => ({ id, address: addressOf(id) }));
-    this.#config = defaultConfig("test", members, "majority", options.witness);
-    this.#network = new SimNetwork(
-      this.time.queue,
-      this.#dice.fork("network"),
-      [...this.ids],
-      UNWATCHED,
-      false,
-    );
-    this.#hosts = this.ids.map((id) => this.#newHost(id, id === options.witness));
+    const members = this.ids.map((id) => ({ id, address: `replica-${id}:1` }));
+    this.#config = defaultConfig("test", members);
+    this.#network = new SimNetwork(queue, ofCluster.fork("network"), [...this.ids], UNWATCHED, false);
+    this.#hosts = this.ids.map((id) => {
+      const dice = ofCluster.fork(`host ${id}`);
+      const virtual = new VirtualHost(id, this.#network, dice);
+      return { dice, virtual, disk: new VirtualDisk(queue, dice.fork("disk")), life: null, onEnd: () => {} };
+    });
   }
 
-  #newHost(id: number, isWitness: boolean): Host {
-    const dice = this.#dice.fork(`host ${id}`);
-    return {
-      dice,
-      isWitness,
-      virtual: new VirtualHost(id, this.#network, dice),
-      disk: new VirtualDisk(this.time.queue, dice.fork("disk")),
-      life: null,
-      onEnd: () => {},
-    };
-  }
-
-  /** Starts a member that has just been added. */
-  join(id: number, isWitness: boolean): void {
-    assert.equal(id, this.#hosts.length + 1);
-    this.#network.add(id);
-    this.#hosts.push(this.#newHost(id, isWitness));
-    this.start(id);
-    this.ids = [...this.ids, id];
-  }
-
-  /** Switches a machine off for good. */
-  retire(id: number): void {
-    this.kill(id);
-    this.ids = this.ids.filter((each) => each !== id);
-  }
-
-  /** The members that have the pages, which a witness has not. */
-  get holders(): number[] {
-    return this.ids.filter((id) => !this.#hosts[id - 1]!.isWitness);
+  /** The entries of the log, in its order. */
+  get log(): readonly Executed[] {
+    return this.#executed.log;
   }
 
   /** The latest life of a replica, which may have ended. */
@@ -204,7 +156,7 @@ export class PageCluster {
 
   /** The replicas that would answer a local read. */
   get serving(): PageLife[] {
-    return this.holders
+    return this.ids
       .map((id) => this.life(id))
       .filter(({ process, replica }) => process.isAlive && replica.isReadable);
   }
@@ -220,11 +172,11 @@ export class PageCluster {
   }
 
   /** Forms the cluster, lets time pass while `work` runs, and ends all processes. */
-  async run(work: () => Promise<void>, whileForming?: () => Promise<void>): Promise<void> {
+  async run(work: () => Promise<void>): Promise<void> {
     const failed = new Promise<never>((_, reject) => {
       this.#fail = reject;
     });
-    const formed = this.#form(whileForming);
+    const formed = this.#form();
     try {
       await this.time.answer(Promise.race([failed, formed.then(work)]));
     } finally {
@@ -232,117 +184,40 @@ export class PageCluster {
     }
   }
 
-  async #form(meanwhile?: () => Promise<void>): Promise<void> {
+  async #form(): Promise<void> {
     for (const id of this.ids) this.start(id);
-    await meanwhile?.();
     await Promise.all(this.ids.map((id) => this.life(id).replica.ready()));
-    this.firstId = this.serving[0]!.machine.durable.state.current.id;
-  }
-
-  /** Ends `run` with the error. */
-  fail(error: Error): void {
-    this.#fail(error);
   }
 
   start(id: number): PageLife {
     const host = this.#hosts[id - 1]!;
-    const { isWitness } = host;
-    const { imported } = this.#options;
     const process = new ProcessLife(this.time.queue, host.dice.fork("process"));
     const logDisk = host.disk.view(process);
     const disk = new MemoryPageDisk(host.disk.memory, process);
     const machine = new PageMachine({
       openDisk: async () => disk,
       sizes: this.sizes,
-      inspector: {
-        ...NO_INSPECTOR,
-        adopt: async (path) => imported?.inspect?.(host.disk.memory.bytesOf(path)),
-      },
+      inspector: NO_INSPECTOR,
     });
-    const isFounder = id <= this.#config.members.length;
-    const running = imported === undefined ? this.#config : restoredConfig(this.#config, IMPORT_SUM);
-    const cluster = isFounder ? this.#config : { ...running, ...(isWitness && { witness: id }) };
-    const openMachine = async (): Promise<StateMachine<Entry, boolean, never, never>> => {
-      if (isWitness) return new WitnessMachine();
-      const tell = (fault: string): void => this.#noteStop(id, new StateCorrupt(fault));
-      await machine.durable.openIn({ dataDir: "", mustSync: true, tell });
-      return machine;
-    };
     const replica: PageReplica = host.virtual.boot(process, {
-      cluster,
-      clusterId: isFounder ? undefined : clusterIdOf(running),
-      requestTimeoutMs: this.#options.requestTimeoutMs ?? 6000,
+      cluster: this.#config,
       openStorage: async (prepare) => {
-        const options = { id, cluster, now: process.wallNow(), randomHex: host.dice.hex, openMachine };
-        const restored =
-          isFounder && imported !== undefined ? await restore(logDisk, sourceOf(imported), options) : null;
         await prepare(logDisk);
-        return { disk: logDisk, machine: restored ?? (await openMachine()), release: async () => {} };
+        await machine.durable.openIn({ dataDir: "", mustSync: true, tell: assert.fail });
+        return { disk: logDisk, machine, release: async () => {} };
       },
-      archivesLog: this.#options.archivesLog,
       ...LOG_SIZES,
     });
     const ended = new Promise<void>((resolve) => {
       host.onEnd = resolve;
     });
     replica.start();
-    const life: PageLife = {
-      id,
-      isWitness,
-      process,
-      disk,
-      machine,
-      replica,
-      pages: new Pages(replica),
-      ended,
-    };
+    const life = { id, isWitness: false, process, disk, machine, replica, pages: new Pages(replica), ended };
     host.life = life;
-    if (!isWitness) this.#watch(life);
-    this.#supervise(life).catch(this.#fail);
+    this.#executed.follow(life);
+    void replica.crashed.then((error) => process.isAlive && this.#fail(error));
     this.#options.onStart?.(life);
     return life;
-  }
-
-  #watch({ id, machine, replica }: PageLife): void {
-    let lastSlot = 0;
-    let place = 0;
-    replica.listenToExecution({
-      replaced: () => {
-        lastSlot = 0;
-      },
-      executed: (slot, payload, isApplied) => {
-        this.time.queue.isStirred = true;
-        place = slot === lastSlot ? place + 1 : 0;
-        lastSlot = slot;
-        const known = this.#results.get(`${slot}.${place}`);
-        this.#results.set(`${slot}.${place}`, isApplied);
-        if (known === undefined)
-          this.log.push({ entry: machine.decode(payload), isApplied, at: this.time.now() });
-        else if (known !== isApplied)
-          this.fail(new Error(`agreement: replica ${id} differs in slot ${slot}`));
-      },
-    });
-    replica.on("fault", () => {
-      if (replica.fenceReason !== null) this.fail(new Error(`agreement: ${replica.fenceReason}`));
-    });
-  }
-
-  async #supervise({ id, process, replica }: PageLife): Promise<void> {
-    const error = await replica.crashed;
-    if (!process.isAlive) return;
-    const hasLeft = error instanceof MemberRemoved && this.leaving.has(id);
-    if (!hasLeft) this.#noteStop(id, error);
-    await replica.close();
-    if (!process.isAlive) return;
-    this.kill(id);
-    if (!hasLeft) this.start(id);
-  }
-
-  #noteStop(id: number, error: Error): void {
-    const isExplained = (error instanceof StateCorrupt || error instanceof Damaged) && this.damaged.has(id);
-    if (isExplained && this.damageReports.length < MOST_DAMAGE_REPORTS)
-      this.damageReports.push(error.message);
-    else this.fail(new Error(`staysWell: replica ${id}: ${error.message}`, { cause: error }));
   }
 
   /** The process ends, and the kernel keeps what it has written. */
@@ -353,11 +228,11 @@ export class PageCluster {
     host.onEnd();
   }
 
-  /** The power fails. Returns the file of the pages in which that has left garbage, if any. */
-  crash(id: number): string | null {
+  /** The power fails, and may leave garbage in a file of the pages. */
+  crash(id: number): void {
     this.kill(id);
     this.disk(id).losePower();
-    return this.life(id).disk.tear(this.#hosts[id - 1]!.dice);
+    this.life(id).disk.tear(this.#hosts[id - 1]!.dice);
   }
 
   /** Changes the links between a replica and all others; by default, cuts them. */

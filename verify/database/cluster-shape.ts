@@ -1,6 +1,7 @@
 // What kind of cluster a run has: with or without a witness, and empty at first or with an imported file.
-import type { ImportedFile, PageClusterOptions } from "../../test/support/page-cluster.js";
+
 import type { Dice } from "../dice.js";
+import type { ClusterOptions, ImportedFile } from "./world/cluster.js";
 
 export const SHAPE_SITUATIONS = [
   "a cluster has a witness",
@@ -11,10 +12,10 @@ export function drawShape(
   dice: Dice,
   makeFile: () => ImportedFile,
   reach: (situation: (typeof SHAPE_SITUATIONS)[number]) => void,
-): Pick<PageClusterOptions, "witness" | "imported"> {
+): Pick<ClusterOptions, "hasWitness" | "imported"> {
   const hasWitness = dice.decide("hasWitness", 0.25);
   const importsFile = dice.decide("importsFile", 0.3);
   if (hasWitness) reach("a cluster has a witness");
   if (importsFile) reach("a cluster starts from an imported file");
-  return { ...(hasWitness && { witness: 3 }), ...(importsFile && { imported: makeFile() }) };
+  return { hasWitness, imported: importsFile ? makeFile() : undefined };
 }

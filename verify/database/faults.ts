@@ -3,11 +3,14 @@
 import assert from "node:assert/strict";
 import { BLOCK_BYTES } from "../../src/database/blocks/blocks.js";
 import type { Entry } from "../../src/database/blocks/changes/entry.js";
-import type { PageCluster } from "../../test/support/page-cluster.js";
+import { GENESIS_NAME } from "../../src/library/wal/identity.js";
 import { FOLDER } from "../../test/support/page-disk.js";
 import type { Dice } from "../dice.js";
 import { injects } from "../search/current-run.js";
+import { cutOff, loseMessages, pause, rollUpgrade } from "../world/faults.js";
 import { Operator } from "./operator.js";
+import type { DatabaseCluster } from "./world/cluster.js";
+import { type DatabaseMachine, REQUEST_TIMEOUT_MS } from "./world/machine.js";
 
 export const FAULT_SITUATIONS = [
   "a power failure tears the file",
@@ -20,18 +23,19 @@ export const FAULT_SITUATIONS = [
   "a running member is replaced",
   "a dead member is replaced",
   "a witness is replaced",
+  "a machine loses its disk",
+  "a member takes the place of its lost disk by itself",
+  "an imported database is joined through discovery",
+  "a cluster is upgraded while it serves",
   "a new member crashes",
   "a cluster grows and shrinks",
   "the leader is removed",
 ] as const;
 
-/** Short, so that an outcome becomes unknown without a long wait. */
-export const REQUEST_TIMEOUT_MS = 2000;
-
 type Reach = (situation: (typeof FAULT_SITUATIONS)[number]) => void;
 
 export class Faults {
-  readonly #world: PageCluster;
+  readonly #world: DatabaseCluster;
   readonly #dice: Dice;
   readonly #reach: Reach;
   readonly #operator: Operator;
@@ -39,17 +43,19 @@ export class Faults {
   readonly #rotting: number;
   hasFilledDisk = false;
 
-  constructor(world: PageCluster, dice: Dice, reach: Reach) {
+  constructor(world: DatabaseCluster, dice: Dice, reach: Reach) {
     this.#world = world;
     this.#dice = dice;
     this.#reach = reach;
     this.#operator = new Operator(world);
-    this.#rotting = dice.pick(world.holders);
+    this.#rotting = 1 + dice.below(world.site.settings.witness === undefined ? 3 : 2);
   }
 
   /** Call this when the first members have just been started. */
   async whileForming(): Promise<void> {
     const world = this.#world;
+    if (world.site.settings.discovers && world.disk(1).memory.has(GENESIS_NAME))
+      this.#reach("an imported database is joined through discovery");
     if (!this.#dice.chance(0.5) || !injects("a crash while the cluster forms")) return;
     const id = this.#dice.pick(world.ids);
     await this.#endAtSomeWrite(id, 60);
@@ -59,20 +65,26 @@ export class Faults {
 
   some(): Promise<unknown> {
     const dice = this.#dice;
-    const { ids, leader } = this.#world;
+    const { ids, leader, site } = this.#world;
     const id = dice.decide("aimsAtLeader", 0.3) ? leader || ids[0]! : dice.pick(ids);
+    const machine = this.#world.machine(id);
     const faults = {
       crash: () => this.#crash(id),
       blackout: () => Promise.all(ids.map((each) => this.#crash(each))),
       close: () => this.#close(id),
-      stall: () => this.#stall(id),
-      cut: () => this.#cut(id),
+      stall: () => pause(site, machine, this.#drawMs()),
+      cut: () =>
+        dice.chance(0.3)
+          ? loseMessages(site, machine, this.#drawMs())
+          : cutOff(site, [machine], this.#drawMs()),
       loseCommit: () => this.#loseCommit(),
       catchUp: () => this.#catchUpBetweenPieces(id),
       fill: () => Promise.all((dice.chance(0.3) ? ids : [id]).map((each) => this.#fill(each))),
       refuse: () => this.#refuseWrites(id),
       damage: () => this.#damage(this.#rotting),
-      replace: () => this.#replace(id),
+      replace: () => this.#replace(machine),
+      loseDisk: () => this.#loseDisk(machine),
+      upgrade: () => this.upgrade(),
       resize: () => this.#growAndShrink(id),
     };
     const kind = dice.chooseWeighted("fault", {
@@ -87,46 +99,95 @@ export class Faults {
       refuse: 2,
       damage: ids.includes(this.#rotting) ? 2 : 0,
       replace: 1.5,
+      loseDisk: this.#mayLose(id) ? 1.5 : 0,
+      upgrade: this.#isUpgraded ? 0 : 6,
       resize: 0.5,
     });
     return injects(`${kind}, aimed at replica ${id}`) ? faults[kind]() : Promise.resolve();
   }
 
-  async #replace(id: number): Promise<void> {
+  get #isUpgraded(): boolean {
+    const { machines, settings } = this.#world.site;
+    return machines.every(({ version }) => version === settings.versions[1]);
+  }
+
+  /** As the manual says, each machine is ready before the next one has its turn. */
+  async upgrade(): Promise<void> {
     const world = this.#world;
-    // Beside a damaged replica, it may have the only sound state.
-    const isDead = this.#dice.chance(0.5) && [...world.damaged].every((damaged) => damaged === id);
+    const machines = world.ids.map((id) => world.machine(id));
+    const isReady = (id: number): boolean => world.life(id).replica.leader !== 0;
+    const old = await rollUpgrade(world.site, machines, {
+      before: () => world.time.until(() => world.ids.every(isReady)),
+      restart: ({ number }) => this.#close(number),
+    });
+    if (old.length > 0) this.#reach("a cluster is upgraded while it serves");
+  }
+
+  /** Beside a damaged replica, it may have the only sound state. */
+  #mayLose(id: number): boolean {
+    return [...this.#world.damaged].every((damaged) => damaged === id);
+  }
+
+  /** The machine comes back with its name and address. To the checks it is another one, since it remembers nothing. */
+  async #loseDisk(machine: DatabaseMachine): Promise<void> {
+    const world = this.#world;
+    const member = await this.#operator.memberOf(machine);
+    machine.tell("* loses its disk");
+    world.retire(machine.number);
+    await this.#addMember(world.add(machine), member);
+    await this.#operator.untilGone(member);
+    this.#reach("a machine loses its disk");
+    if (world.site.settings.discovers) this.#reach("a member takes the place of its lost disk by itself");
+    if (machine.isWitness) this.#reach("a witness is replaced");
+  }
+
+  async #replace(machine: DatabaseMachine): Promise<void> {
+    const world = this.#world;
+    const { number: id, isWitness } = machine;
+    const { discovers } = world.site.settings;
+    // Discovery knows the witness by its name.
+    if (discovers && isWitness) return this.#mayLose(id) ? this.#loseDisk(machine) : undefined;
+    const isDead = this.#dice.chance(0.5) && this.#mayLose(id);
+    const member = await this.#operator.memberOf(machine);
     world.leaving.add(id);
     if (isDead) world.retire(id);
-    await this.#addMember(id);
-    await this.#operator.untilGone(id);
+    await this.#addMember(world.add(), member);
+    if (discovers) await this.#operator.remove(member);
+    await this.#operator.untilGone(member);
+    world.retire(id);
     this.#reach(isDead ? "a dead member is replaced" : "a running member is replaced");
-    if (world.life(id).isWitness) this.#reach("a witness is replaced");
+    if (isWitness) this.#reach("a witness is replaced");
   }
 
   async #growAndShrink(leaving: number): Promise<void> {
     const world = this.#world;
-    await this.#addMember();
+    const member = await this.#operator.memberOf(world.machine(leaving));
+    await this.#addMember(world.add());
     await this.#last();
     if (leaving === world.leader) this.#reach("the leader is removed");
     world.leaving.add(leaving);
-    await this.#operator.remove(leaving);
-    await this.#operator.untilGone(leaving);
+    await this.#operator.remove(member);
+    await this.#operator.untilGone(member);
+    world.retire(leaving);
     this.#reach("a cluster grows and shrinks");
   }
 
-  async #addMember(replaces?: number): Promise<void> {
-    const id = await this.#operator.add(replaces);
+  async #addMember(machine: DatabaseMachine, replaces?: number): Promise<void> {
+    await this.#operator.add(machine, replaces);
     if (this.#dice.chance(0.4)) {
-      await this.#endAtSomeWrite(id, 80);
+      await this.#endAtSomeWrite(machine.number, 80);
       this.#reach("a new member crashes");
-      this.#world.start(id);
+      machine.start();
     }
-    await this.#operator.untilVoter(id);
+    await this.#operator.untilVoter(machine, replaces);
+  }
+
+  #drawMs(): number {
+    return this.#dice.pick([20, 200, 700, 1500]);
   }
 
   #last(): Promise<void> {
-    return this.#world.sleep(this.#dice.pick([20, 200, 700, 1500]));
+    return this.#world.sleep(this.#drawMs());
   }
 
   async #crash(id: number): Promise<void> {
@@ -169,20 +230,6 @@ export class Faults {
     this.#world.kill(id);
     await this.#last();
     this.#world.start(id);
-  }
-
-  async #stall(id: number): Promise<void> {
-    const { process } = this.#world.life(id);
-    process.isPaused = true;
-    await this.#last();
-    process.resume();
-  }
-
-  async #cut(id: number): Promise<void> {
-    const isLossy = this.#dice.chance(0.3);
-    this.#world.isolate(id, isLossy ? { loss: 0.1, doubling: 0.1, jitter: 10 } : { blocked: true });
-    await this.#last();
-    this.#world.heal();
   }
 
   /** A writer is cut off just as its commit sets out, until another has taken its place. */

@@ -13,8 +13,9 @@ import type { PageMachine } from "../../src/database/replica/pages/machine.js";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
-import { openPageMachine, type PageCluster, type PageLife } from "../../test/support/page-cluster.js";
+import { openPageMachine, type PageLife } from "../../test/support/page-cluster.js";
 import { FOLDER, MemoryPageDisk } from "../../test/support/page-disk.js";
+import type { DatabaseCluster } from "./world/cluster.js";
 
 export const MACHINE_SITUATIONS = [
   "an entry is skipped",
@@ -35,7 +36,7 @@ export function contentOf(source: BlockSource, snapshot: Snapshot): Uint8Array {
 }
 
 /** Checks rule 7 at each entry. */
-export function watchMachine(world: PageCluster, { id, machine, replica }: PageLife, reach: Reach): void {
+export function watchMachine(world: DatabaseCluster, { id, machine, replica }: PageLife, reach: Reach): void {
   const { memory } = world.disk(id);
   const apply = machine.apply.bind(machine);
   const restore = machine.restore.bind(machine);
@@ -64,7 +65,7 @@ export function watchMachine(world: PageCluster, { id, machine, replica }: PageL
 }
 
 /** Checks which entries were applied (rules 1 and 6), and returns the ids of all states in their order. */
-export function checkLog({ log, firstId }: PageCluster, reach: Reach): StateId[] {
+export function checkLog({ log, firstId }: DatabaseCluster, reach: Reach): StateId[] {
   const states = [firstId];
   let pieces: StateId[] = [];
   for (const { entry, isApplied } of log) {
@@ -90,7 +91,7 @@ export function checkLog({ log, firstId }: PageCluster, reach: Reach): StateId[]
 }
 
 /** Waits until all replicas are well and have the same state. A scrub must find any damage that no read has found. */
-export async function untilMended(world: PageCluster, reach: Reach): Promise<void> {
+export async function untilMended(world: DatabaseCluster, reach: Reach): Promise<void> {
   const isWell = async ({ replica, machine }: PageLife): Promise<boolean> => {
     try {
       await replica.catchUp();
@@ -122,7 +123,7 @@ export async function untilMended(world: PageCluster, reach: Reach): Promise<voi
 }
 
 /** For a replica at rest. Checks that nothing is left over, and returns the content of its file, read from the disk. */
-export function fileAtRest(world: PageCluster, { id, disk, machine }: PageLife): Uint8Array {
+export function fileAtRest(world: DatabaseCluster, { id, disk, machine }: PageLife): Uint8Array {
   const { pins, current } = machine.durable.state;
   assert.ok(pins.isEmpty, `leavesNothing: replica ${id} still has a pin`);
   const names = disk.names.filter((name) => !name.startsWith("damaged"));
@@ -144,7 +145,7 @@ export function fileAtRest(world: PageCluster, { id, disk, machine }: PageLife):
 
 /** Restores a backup on a new disk, cuts the power, and returns the machine that starts from it. */
 export async function restoredFrom(
-  world: PageCluster,
+  world: DatabaseCluster,
   backup: AsyncIterable<Uint8Array>,
 ): Promise<PageMachine> {
   const memory = new MemoryDisk();

@@ -1,40 +1,49 @@
 // An operator who changes the members of a cluster with pages while it serves. A request that gets no answer is made
-// again, and each change must end.
+// again, and each change must end. With discovery, a new machine only has to be started.
 import assert from "node:assert/strict";
 import type { PageReplica } from "../../src/database/replica/pages/machine.js";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../src/library/replica/members/member-error.js";
 import type { MemberStatus } from "../../src/library/replica/members/member-status.js";
-import { addressOf, type PageCluster } from "../../test/support/page-cluster.js";
+import type { DatabaseCluster } from "./world/cluster.js";
+import type { DatabaseMachine } from "./world/machine.js";
 
 const TIMEOUT_MS = 60_000;
 const POLL_MS = 100;
 
 export class Operator {
-  readonly #world: PageCluster;
-  #lastId: number;
+  readonly #world: DatabaseCluster;
 
-  constructor(world: PageCluster) {
+  constructor(world: DatabaseCluster) {
     this.#world = world;
-    this.#lastId = world.ids.length;
   }
 
-  /** Adds a member, starts it with an empty disk, and resolves with its id. */
-  async add(replaces?: number): Promise<number> {
-    this.#lastId += 1;
-    const id = this.#lastId;
-    const members = await this.#until(
-      `replica ${id} is not added`,
-      (listed) => listed.some((member) => member.id === id),
-      (leader) => leader.addMember({ address: addressOf(id), replaces }),
-    );
-    this.#world.join(id, members.find((member) => member.id === id)!.isWitness === true);
-    return id;
+  /** The id of the member that a machine runs. Call this before another machine gets its name. */
+  async memberOf({ name }: DatabaseMachine): Promise<number> {
+    const isIt = (member: MemberStatus): boolean => member.name === name;
+    const members = await this.#until(`${name} is no member`, (listed) => listed.filter(isIt).length === 1);
+    return members.find(isIt)!.id;
   }
 
-  async untilVoter(id: number): Promise<void> {
-    await this.#until(`replica ${id} gets no vote`, (listed) =>
-      listed.some((member) => member.id === id && member.isVoter),
+  /** Makes a machine with an empty disk a member, and starts it. `replaces` is the id of a member. */
+  async add(machine: DatabaseMachine, replaces?: number): Promise<void> {
+    const { name, address } = machine;
+    if (!this.#world.site.settings.discovers) {
+      const isIt = (member: MemberStatus): boolean => member.name === name && member.id !== replaces;
+      const members = await this.#until(
+        `${name} is not added`,
+        (listed) => listed.some(isIt),
+        (leader) => leader.addMember({ name, address, replaces }),
+      );
+      machine.isWitness = members.find(isIt)!.isWitness === true;
+      machine.joins = true;
+    }
+    machine.start();
+  }
+
+  async untilVoter({ name }: DatabaseMachine, replaces?: number): Promise<void> {
+    await this.#until(`${name} gets no vote`, (listed) =>
+      listed.some((member) => member.name === name && member.id !== replaces && member.isVoter),
     );
   }
 
@@ -46,10 +55,8 @@ export class Operator {
     );
   }
 
-  /** Then its machine is switched off. */
   async untilGone(id: number): Promise<void> {
     await this.#until(`replica ${id} stays a member`, (listed) => listed.every((member) => member.id !== id));
-    this.#world.retire(id);
   }
 
   /** Resolves with the members as the leader lists them. */

@@ -4,6 +4,7 @@ import type { Scenarios } from "../scenario.js";
 const OF_BOTH: Scenarios = {
   "changing-members": { fault: ["replace", "resize", "crash"] },
   "witness-and-import": { hasWitness: true, importsFile: true },
+  "lost-disks": { discovers: true, fault: ["loseDisk", "blackout", "upgrade"] },
   "lost-commits": { fault: "loseCommit" },
 };
 
@@ -30,7 +31,17 @@ export const SQL_SCENARIOS: Scenarios = {
     hasWitness: false,
     act: ["batch", "stream", "sync"],
   },
-  "full-disk-beside-witness": { hasWitness: true, programHangs: false, lastingFault: "a disk stays full" },
+  "full-disk-beside-witness": {
+    hasWitness: true,
+    programHangs: false,
+    lastingFault: "a minority's disks stay full",
+  },
+  "starved-replica": {
+    discovers: true,
+    programHangs: false,
+    lastingFault: "a minority stays short of CPU",
+    inquiryMs: [1200, 3000],
+  },
   "hung-writer": {
     programHangs: true,
     hang: ["a program hangs in exclusively", "a program hangs in a transaction"],

@@ -1,8 +1,9 @@
-// A machine of the simulated server's world that runs the ledger in place of a member.
+// A machine of the shared world that runs the ledger in place of a member.
 import { createReplicaWith } from "../../src/library/create-replica.js";
 import type { ReplicaEvents } from "../../src/library/replica/status.js";
 import { Machine } from "../world/machine.js";
 import { Process } from "../world/process.js";
+import type { Surroundings } from "../world/restoring-operator.js";
 import type { Site } from "../world/site.js";
 import { type Ledger, ledgerWith } from "./program.js";
 
@@ -19,6 +20,8 @@ export class LedgerMachine extends Machine {
   ledger: Ledger | null = null;
   /** The faults of the process that runs. */
   faults: Fault[] = [];
+  /** Null: it saves no scheduled backups. */
+  backups: Surroundings["backups"] | null = null;
 
   constructor(site: Site, name: string, onFault: (fault: Fault) => void) {
     super(site, name, site.freeAddress(), site.settings.versions[1]);
@@ -39,14 +42,23 @@ export class LedgerMachine extends Machine {
   override start(): void {
     if (this.process !== null) return;
     const { log } = this.#site;
+    const { backups } = this;
     const process = new Process(this.#site, this);
     const { replica, ownOptions } = this.replicaPlan();
     this.tell(`* starts with a fee of ${this.fee}`);
     this.process = process;
     process.life.wallAhead = this.#clockErrorMs;
     const ledger = createReplicaWith(
-      { ...ownOptions, platform: process.host().platform },
-      { ...replica, dataDir: this.name, machine: ledgerWith(this.fee) },
+      {
+        ...ownOptions,
+        platform: { ...process.host().platform, backupMedium: backups?.mediumOf(process.life) },
+      },
+      {
+        ...replica,
+        ...(backups && { backups: { to: backups.plan.directory, everyMs: backups.plan.intervalMs } }),
+        dataDir: this.name,
+        machine: ledgerWith(this.fee),
+      },
     ) as Ledger;
     this.ledger = ledger;
     this.faults = [];

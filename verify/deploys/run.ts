@@ -1,6 +1,8 @@
 // One seeded run: a cluster with drawn features takes deposits, and between those suffers a few ordinary mistakes.
 import { injects } from "../search/current-run.js";
+import { restoreCarelessly } from "../world/restoring-operator.js";
 import { Developer } from "./deploy.js";
+import { restoredLedger } from "./restored-ledger.js";
 import type { Situation } from "./situations.js";
 import { World } from "./world.js";
 import { setWrongClock } from "./wrong-clock.js";
@@ -17,7 +19,9 @@ export async function runDeploys(seed: number): Promise<Outcome> {
   const { log } = world.site;
   await log.play(() => play(world));
   for (const machine of world.machines) machine.stop(false);
-  return { failure: log.violation === null ? null : new Error(log.violation), reached: world.reached };
+  if (log.violation !== null) return { failure: new Error(log.violation), reached: world.reached };
+  const restored = await restoreCarelessly(seed, restoredLedger);
+  return { failure: null, reached: new Set([...world.reached, ...restored]) };
 }
 
 async function play(world: World): Promise<void> {

@@ -1,6 +1,8 @@
 // What a campaign of `npm run sim -- deploys` must reach.
+import { RESTORE_SITUATIONS } from "../world/situations.js";
 
 export const SITUATIONS = [
+  ...RESTORE_SITUATIONS,
   "an edited command is deployed after an orderly stop",
   "an edited command is deployed after a kill",
   "an edited command is deployed under load",

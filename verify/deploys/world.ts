@@ -6,7 +6,7 @@ import { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
 import { RunLog } from "../world/run-log.js";
 import { drawSettings, nameOf } from "../world/settings.js";
-import { Site } from "../world/site.js";
+import { NO_MEMBERS, Site } from "../world/site.js";
 import { type Fault, LedgerMachine } from "./ledger-machine.js";
 import type { Entries, Entry, Ledger } from "./program.js";
 import type { Situation } from "./situations.js";
@@ -39,10 +39,7 @@ export class World {
   constructor(seed: number) {
     const dice = new Dice(seed);
     const settings = { ...drawSettings(dice), replaceAfterMs: undefined };
-    const noStore = (): never => {
-      throw new Error("the ledger has no key-value store");
-    };
-    const site = new Site(new RunLog(), dice, settings, { follow: noStore, backupDirectory: noStore });
+    const site = new Site(new RunLog(), dice, settings, NO_MEMBERS);
     this.site = site;
     this.machines = Array.from({ length: settings.size }, (_, i) =>
       site.connect(new LedgerMachine(site, nameOf(i), (fault) => this.faults.push(fault))),

@@ -1,10 +1,12 @@
-// Wrong readings of the rules of discovery (G5 to G11).
+// Wrong readings of the rules of discovery (G5 to G11, G13 and G14).
 import type { Mutant } from "./mutant.js";
 
 const FOUNDING = "src/library/replica/discovery/founding.ts";
 const CLIENT = "src/library/replica/discovery/discovery-client.ts";
 const AUTO_MEMBERSHIP = "src/library/replica/discovery/auto-membership.ts";
 const NETWORK = "src/library/replica/discovery/discovering-network.ts";
+const SECOND_CLUSTER = "src/library/replica/discovery/second-cluster.ts";
+const PACED = "src/library/replica/startup/paced-asking.ts";
 const HANDOVER = "src/library/replica/members/vote-handover.ts";
 const GOALS = "src/library/replica/members/goals.ts";
 
@@ -120,5 +122,86 @@ export const DISCOVERY_MUTANTS: readonly Mutant[] = [
     find: "if (this.#trusted.get(run) === true)",
     replace: "if (true)",
     caughtBy: { search: "server", check: "neverMix" },
+  },
+  {
+    name: "G13 silent",
+    what: "a restored replica takes silence for proof that its cluster is gone",
+    file: NETWORK,
+    find: "this.#replica().restoredFrom === undefined",
+    replace: "true",
+    caughtBy: { search: "database", check: "oneHistory" },
+  },
+  {
+    name: "G13 size",
+    what: "a restored replica serves when all that DNS lists have answered, however few they are",
+    file: SECOND_CLUSTER,
+    find: "answered < size",
+    replace: "false",
+    caughtBy: { search: "deploys", check: "oneHistory" },
+  },
+  {
+    name: "G13 local",
+    what: "a restored replica that waits still answers local reads",
+    file: "src/library/replica/engine/joining.ts",
+    find: "reason === null ? this.#holdReason :",
+    replace: "reason === null ? null :",
+    caughtBy: { search: "deploys", check: "oneHistory" },
+  },
+  {
+    name: "G13 forgets",
+    what: "a restart forgets the rivals",
+    file: NETWORK,
+    find: "await readRivals(disk)",
+    replace: "[]",
+    caughtBy: { search: "deploys", check: ["oneHistory", "keepsAlarm"] },
+  },
+  {
+    name: "G13 expires",
+    what: "a rival that no longer answers is forgotten",
+    file: NETWORK,
+    find: "namesakes.length > 0 &&",
+    replace: "",
+    caughtBy: { search: "deploys", check: ["oneHistory", "keepsAlarm"] },
+  },
+  {
+    name: "G13 grown",
+    what: "a rival stops a cluster that has grown",
+    file: AUTO_MEMBERSHIP,
+    find: "alarm !== null && this.#isStillAlone",
+    replace: "alarm !== null",
+    caughtBy: { search: "deploys", check: "progress" },
+  },
+  {
+    name: "G13 origin",
+    what: "two clusters from one backup take each other for the same",
+    file: SECOND_CLUSTER,
+    find: "|| haveOtherFounders",
+    replace: "",
+    caughtBy: { search: "deploys", check: "progress" },
+  },
+  {
+    name: "G14 hasty",
+    what: "every inquiry is given up after two seconds, and repeated at once",
+    file: "src/library/replica/discovery/survey.ts",
+    find: "paced(ports.clock, ports.ask)",
+    replace:
+      "(at, inquiry) => { const end = new AbortController(); ports.clock.at(ports.clock.now() + 2000, () => end.abort()); return ports.ask(at, inquiry, end.signal); }",
+    caughtBy: { search: "database", scenario: "starved-replica", check: "slowRejoins" },
+  },
+  {
+    name: "G14 one at a time",
+    what: "an address gets another inquiry before the last one has ended",
+    file: PACED,
+    find: "this.#ended = Promise.allSettled([this.#next]);",
+    replace: "",
+    caughtBy: { tests: "src/library/replica/startup/paced-asking.test.ts" },
+  },
+  {
+    name: "G14 growing",
+    what: "the timeout of an inquiry never grows",
+    file: PACED,
+    find: "2 * this.#timeoutMs",
+    replace: "this.#timeoutMs",
+    caughtBy: { tests: "src/library/replica/startup/paced-asking.test.ts" },
   },
 ];

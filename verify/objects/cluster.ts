@@ -5,7 +5,7 @@ import type { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
 import { RunLog } from "../world/run-log.js";
 import { drawSettings, nameOf, type Settings } from "../world/settings.js";
-import { Site } from "../world/site.js";
+import { NO_MEMBERS, Site } from "../world/site.js";
 import type { AccountRelease } from "./careless/account.js";
 import { CountedRuns } from "./counted-runs.js";
 import { Model } from "./model.js";
@@ -48,10 +48,7 @@ export class Cluster implements Surroundings {
       replaceAfterMs: undefined,
       ...drawOwn?.(dice.fork("own settings")),
     };
-    const noStore = (): never => {
-      throw new Error("a node has no key-value store");
-    };
-    this.site = new Site(log, dice, settings, { follow: noStore, backupDirectory: noStore });
+    this.site = new Site(log, dice, settings, NO_MEMBERS);
     this.runs = new CountedRuns(this.site, this.model, () => this.#latestTime);
   }
 

@@ -3,7 +3,7 @@
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemberError } from "../../src/library/replica/members/member-error.js";
 import { injects } from "../search/current-run.js";
-import type { Site } from "../world/site.js";
+import { cutOff, pause, rollUpgrade } from "../world/faults.js";
 import type { Cluster } from "./cluster.js";
 import type { NodeMachine, Running } from "./node-machine.js";
 
@@ -16,18 +16,13 @@ export async function injectFault({ site, model, machines }: Cluster, withinMs =
   await log.sleep(dice.below(withinMs));
   const leader = machines.find(({ isLeader }) => isLeader);
   const machine = (dice.chance(0.5) ? leader : undefined) ?? dice.pick(machines);
-  const life = machine.process?.life;
   const ms = dice.below(dice.choose("maxFaultMs", [100, 3000]));
   const kind = dice.chooseWeighted("fault", { crash: 3, blackout: 1, close: 2, cut: 4, pause: 1, clock: 2 });
   if (!injects(kind)) return;
   if (kind === "clock") machine.moveClock(dice.pick([ms, -ms]));
   else if (kind === "cut") await cutOff(site, [machine, ...machines.filter(() => dice.chance(0.2))], ms);
-  else if (kind === "pause") {
-    machine.tell(`* is paused for ${ms} ms`);
-    if (life !== undefined) life.isPaused = true;
-    await log.sleep(ms);
-    life?.resume();
-  } else {
+  else if (kind === "pause") await pause(site, machine, ms);
+  else {
     if (kind === "blackout") model.reached.add("all nodes lose their power");
     for (const one of kind === "blackout" ? machines : [machine]) {
       one.downUntil = Math.max(one.downUntil, log.now + ms);
@@ -35,14 +30,6 @@ export async function injectFault({ site, model, machines }: Cluster, withinMs =
       else one.stop(true);
     }
   }
-}
-
-async function cutOff(site: Site, machines: readonly NodeMachine[], ms: number): Promise<void> {
-  const side = new Set(machines);
-  for (const one of side) one.tell(`* is cut off for ${ms} ms`);
-  Object.assign(site, { side, isPartitioned: true }).rewire();
-  await site.log.sleep(ms);
-  if (site.side === side) Object.assign(site, { isPartitioned: false }).rewire();
 }
 
 /** An operator gives one node a wrong clock for a while. Each group needs another voter whose clock can be compared. */
@@ -69,16 +56,18 @@ export async function upgradeSynod(
   cluster: Cluster,
   beforeLast?: (machine: NodeMachine) => Promise<void>,
 ): Promise<void> {
-  const { log, settings } = cluster.site;
+  const { log } = cluster.site;
   const dice = cluster.site.dice.fork("upgrade");
-  const old = cluster.machines.filter(({ version }) => version < settings.versions[1]);
-  for (const machine of old) {
-    await log.sleep((dice.next() * FAULTS_MS) / Math.max(3, old.length));
-    if (machine === old.at(-1)) await beforeLast?.(machine);
-    machine.version = settings.versions[1];
-    machine.close();
-    cluster.model.reached.add("Synod is upgraded");
-  }
+  const old = await rollUpgrade(cluster.site, cluster.machines, {
+    async before(machine, all) {
+      await log.sleep((dice.next() * FAULTS_MS) / Math.max(3, all.length));
+      if (machine === all.at(-1)) await beforeLast?.(machine);
+    },
+    restart(machine) {
+      machine.close();
+      cluster.model.reached.add("Synod is upgraded");
+    },
+  });
   if (old.length === 0) return;
   // The calls that this node logs meanwhile may come after the first batch.
   await log.sleep(dice.below(100));
@@ -109,7 +98,7 @@ export async function replaceNode(cluster: Cluster): Promise<void> {
     (node) => node.members().every((member) => member.id !== id),
   );
   old.stop(false);
-  site.machines.splice(site.machines.indexOf(old), 1);
+  site.disconnect(old);
   model.reached.add("a node is added and another is removed");
 }
 

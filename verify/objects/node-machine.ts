@@ -1,4 +1,4 @@
-// A machine of the simulated server's world that runs a node in place of a member. Its log is on the simulated disk.
+// A machine of the shared world that runs a node in place of a member. Its log is on the simulated disk.
 
 import { sleep } from "../../src/base/wait.js";
 import type { OwnOptions } from "../../src/library/check-replica.js";

@@ -1,7 +1,7 @@
 // What a campaign must come across, or it has shown too little.
 
 import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
-import { LASTING_FAULTS } from "../server/situations.js";
+import { LASTING_FAULTS } from "../world/situations.js";
 
 const COMMON = [
   ...LASTING_FAULTS,

@@ -83,7 +83,7 @@ const SEEDED = {
   },
   deploys: {
     what: "a jsonMachine with edited commands and wrong clocks",
-    folders: ["verify/deploys", "verify/server", "verify/sim", "verify/world"],
+    folders: ["verify/archive", "verify/deploys", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../deploys/search.js")).search,
     suites: { check: ["--seeds 1-10"], ci: ["--seeds 1-300"], nightly: [newSeeds(3000)] },
   },
@@ -109,14 +109,14 @@ const SEEDED = {
   },
   database: {
     what: "openDatabase against native SQLite",
-    folders: ["verify/archive", "verify/database", "verify/sqlite"],
+    folders: ["verify/archive", "verify/database", "verify/sim", "verify/sqlite", "verify/world"],
     load: async () => (await import("../database/sql/search.js")).search,
     needsSqlite: true,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
   pages: {
     what: "its replicated file against an array of bytes",
-    folders: ["verify/database"],
+    folders: ["verify/database", "verify/sim", "verify/world"],
     load: async () => (await import("../database/pages/search.js")).search,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },

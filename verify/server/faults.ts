@@ -3,6 +3,7 @@
 
 import type { Dice } from "../dice.js";
 import { injects } from "../search/current-run.js";
+import { pause } from "../world/faults.js";
 import type { Machine } from "../world/machine.js";
 import type { Dns, Site } from "../world/site.js";
 import type { Operator } from "./operator.js";
@@ -245,17 +246,13 @@ export class Faults {
     site.log.tell("-", "the network is partitioned");
     site.isPartitioned = true;
     this.#takeSides();
-    this.#later(ms, () => {
-      site.isPartitioned = false;
-      site.rewire();
-    });
+    this.#later(ms, () => site.endPartition());
   }
 
   #isolate(machine: Machine): void {
     this.#partition(6000);
     machine.tell("* is cut off");
-    this.#site.side = new Set([machine]);
-    this.#site.rewire();
+    this.#site.partition([machine]);
   }
 
   #lag(machine: Machine): void {
@@ -266,11 +263,7 @@ export class Faults {
   }
 
   #pause(machine: Machine): void {
-    const { process } = machine;
-    if (process === null || process.life.isPaused) return;
-    machine.tell("* is paused");
-    process.life.isPaused = true;
-    this.#site.log.time.after(this.#dice.next() * 3000, () => process.life.resume());
+    void pause(this.#site, machine, this.#dice.next() * 3000);
   }
 
   #fillDisk(machine: Machine): void {
@@ -363,7 +356,7 @@ export class Faults {
     this.#lost += 1;
     machine.tell(`* is gone for good${machine.name === witness ? ", and was the witness" : ""}`);
     machine.stop(false);
-    site.machines.splice(site.machines.indexOf(machine), 1);
+    site.disconnect(machine);
     const successor = site.add(versions[1]);
     this.#later(2 * replaceAfterMs, () => this.#start(successor));
     site.log.reach("a member that stays away is replaced");

@@ -92,7 +92,7 @@ export class Operator {
     if (this.leaving?.machine !== machine) return;
     this.leaving = null;
     machine.stop(false);
-    site.machines.splice(site.machines.indexOf(machine), 1);
+    site.disconnect(machine);
     site.log.reach("an operator removes a member");
   }
 }

@@ -7,6 +7,7 @@ import { KvMachine } from "../../src/server/kv/machine.js";
 import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
 import { ArchiveCheck } from "../archive/archive-check.js";
 import { Dice } from "../dice.js";
+import { restoreCarelessly } from "../world/restoring-operator.js";
 import { RunLog } from "../world/run-log.js";
 import { drawSettings } from "../world/settings.js";
 import { serveBesideSickMinority } from "../world/sick-minority.js";
@@ -27,6 +28,7 @@ import { loseDisk } from "./lost-disk.js";
 import { restoreOldCopy } from "./old-copy.js";
 import { Operator } from "./operator.js";
 import { checkOrderlyStop } from "./orderly-stop.js";
+import { restoredServer } from "./restored-server.js";
 import { replaceAll } from "./rolling-replacement.js";
 import type { Situation } from "./situations.js";
 import { goBackToSnapshots } from "./snapshots.js";
@@ -52,10 +54,13 @@ export async function runServer(seed: number): Promise<Outcome> {
     if (log.violation !== null) return { violation: log.violation, reached: [...reached] };
   }
   const subject = { open: () => KvMachine.open(new MemoryRecordStore()) };
-  return archive.finish(subject, { hasRightClocks: false }).then(
-    (situations) => ({ violation: null, reached: [...new Set([...reached, ...situations])] }),
-    (error: Error) => ({ violation: error.message, reached: [...reached] }),
-  );
+  try {
+    const restored = await restoreCarelessly(seed, restoredServer);
+    const archived = await archive.finish(subject, { hasRightClocks: false });
+    return { violation: null, reached: [...new Set([...reached, ...restored, ...archived])] };
+  } catch (error) {
+    return { violation: (error as Error).message, reached: [...reached] };
+  }
 }
 
 class Run {

@@ -54,5 +54,11 @@ export const SCENARIOS: Scenarios = {
     isReckless: false,
     replacesAll: true,
   },
+  "starved-member": {
+    ...DISCOVERED,
+    isReckless: false,
+    hasQuota: false,
+    lastingFault: "a minority stays short of CPU",
+  },
   "rolling-replacement": { ...DISCOVERED, isReckless: false, replacesAll: true },
 };

@@ -2,13 +2,7 @@
 // docs/internals/verification.md has a row for each feature.
 
 import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
-
-export const LASTING_FAULTS = [
-  "a minority stays in a restart loop",
-  "a minority's disks stay full",
-  "a minority's links stay thin",
-  "a minority's clocks stay wrong",
-] as const;
+import { LASTING_FAULTS, RESTORE_SITUATIONS } from "../world/situations.js";
 
 export const SITUATIONS = {
   discovery: [
@@ -38,6 +32,7 @@ export const SITUATIONS = {
     "a member with another history is replaced",
     "a witness decides between two histories",
   ],
+  "a restore step that stays in the settings": RESTORE_SITUATIONS,
   "changes of members": [
     "a cluster of listed members is whole in the end",
     "an operator replaces a member",

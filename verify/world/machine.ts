@@ -22,6 +22,7 @@ export type { Observer } from "./process.js";
 
 /** After an orderly stop, how long timers may keep the process from ending. */
 const EXIT_MS = 3000;
+export const TOKEN = "sim";
 const USER_LIMITS = { "max-requests-per-user": 4, "max-leases-per-user": 2, "max-watches-per-user": 1 };
 /** The simulated network does not look at it, but discovery requires it. */
 const TLS = { cert: "unused", key: "unused", ca: "unused" };
@@ -51,6 +52,7 @@ export class Machine {
   readonly priority: number;
   /** It asks the others for its place, which an operator has reserved. */
   joins = false;
+  inquiryMs = 0;
   /** Null while it is down. */
   process: Process | null = null;
 
@@ -138,7 +140,8 @@ export class Machine {
     );
   }
 
-  #replacement({ life, stopAsked }: Process, logger: Logger): DiskReplacement {
+  #replacement(process: Process, logger: Logger): DiskReplacement {
+    const { life, stopAsked } = process;
     const site = this.#site;
     const { address, joins } = this;
     const others = site.settings.discovers ? [] : site.listed.filter((other) => other !== address);
@@ -154,7 +157,7 @@ export class Machine {
       {
         clock: life,
         directory: this.directory.view(life),
-        openAsking: async () => (other, inquiry) => site.ask(this, life, other, inquiry),
+        openAsking: async () => site.askingFrom(this, process),
       },
       logger,
       stopAsked,
@@ -206,7 +209,7 @@ export class Machine {
     return {
       replica: {
         ...this.#place(),
-        token: "sim",
+        token: TOKEN,
         tls: TLS,
         heartbeatMs: 100,
         peerUrls: [`http://${this.address}`],

@@ -9,9 +9,10 @@ import { assertNoRemains } from "../../src/library/node/directory/whole-director
 import type { Platform } from "../../src/library/node/platform.js";
 import type { PortHandlers } from "../../src/library/replica/discovery/settings.js";
 import type { Identity, Network, NetworkHandlers } from "../../src/library/replica/ports.js";
+import type { Ask } from "../../src/library/replica/startup/paced-asking.js";
+import { restore } from "../../src/library/replica/startup/restoring.js";
 import { WitnessMachine } from "../../src/library/replica/state/witness-machine.js";
 import { IDENTITY_NAME } from "../../src/library/wal/open-log.js";
-import type { Inquiry, Reply } from "../../src/library/wire/newcomer.js";
 import type { EtcdApi } from "../../src/server/etcd/api.js";
 import { DEFAULT_LIMITS } from "../../src/server/etcd/calls/limits.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
@@ -49,18 +50,21 @@ export interface Hardware {
   readonly dice: Dice;
   readonly disk: SimDisk;
   medium: MemoryMedium;
+  /** How long its process takes over each inquiry that it asks or answers. Only a starved one takes any time. */
+  readonly inquiryMs: number;
 }
 
 export interface HostSite {
   readonly dice: Dice;
   readonly log: RunLog;
-  readonly network: SimNetwork;
   readonly settings: Settings;
   readonly observer: Observer;
   lookUp(asker: Hardware): string[];
-  ask(asker: Hardware, life: ProcessLife, address: string, inquiry: Inquiry): Promise<Reply>;
+  /** For the machine's running process. */
+  askingFrom(asker: Hardware, process: Process): Ask;
   rewire(): void;
-  onPlaced(name: string, identity: Identity): void;
+  /** Returns the network on which the machine meets the other members of its cluster. */
+  onPlaced(machine: Hardware, identity: Identity): SimNetwork;
 }
 
 /** Knows its timers, because any of them would keep a real process from ending. */
@@ -124,8 +128,11 @@ export class Process {
   readonly drains = new Set<() => void>();
   /** Null while nothing listens at its peer port. */
   port: PortHandlers | null = null;
-  /** Null until it has a place. */
+  /** For each inquiry that it has yet to answer, what breaks its connection. */
+  readonly inquiries = new Set<() => void>();
+  /** Both are null until it has a place. */
   identity: Identity | null = null;
+  network: SimNetwork | null = null;
   /** What its replica has given the network; null until it has a place. */
   handlers: NetworkHandlers | null = null;
   /** Where it tries to reach the others. */
@@ -134,14 +141,18 @@ export class Process {
   recognizes: (peer: Identity, address?: string) => boolean = () => false;
   isShortOfMemory = false;
   #records: MemoryRecordStore | null = null;
+  /** When it will be done with the inquiries so far, in true time. */
+  #freeAt = 0;
 
   constructor(site: HostSite, machine: Hardware) {
     const { log } = site;
     const { dice } = machine;
     this.#site = site;
     this.#machine = machine;
-    const rate = 1 + DRIFT * (2 * dice.next() - 1);
-    this.life = new CountingLife(log.queue, dice.fork("process"), rate, log.now + dice.below(SKEW_MS));
+    const error = site.settings.hasExactClocks ? 0 : 1;
+    const rate = 1 + error * DRIFT * (2 * dice.next() - 1);
+    const reading = log.now + error * dice.below(SKEW_MS);
+    this.life = new CountingLife(log.queue, dice.fork("process"), rate, reading);
     this.stopAsked = new Promise((resolve) => {
       this.askToStop = (why) => {
         this.isStopping = true;
@@ -154,8 +165,21 @@ export class Process {
   end(): void {
     this.life.die();
     this.#records?.crash();
-    if (this.identity !== null) this.#site.network.gone(this.identity.replica);
+    if (this.identity !== null) this.network?.gone(this.identity.replica);
+    for (const reset of [...this.inquiries]) reset();
     this.#disconnect();
+  }
+
+  /** Inquiries take their time one after the other, even those whose askers have given up. */
+  handleInquiry(task: () => void): void {
+    const { inquiryMs } = this.#machine;
+    const { now } = this.#site.log;
+    if (inquiryMs === 0) {
+      this.life.run(task);
+      return;
+    }
+    this.#freeAt = Math.max(this.#freeAt, now) + inquiryMs;
+    this.life.after(this.#freeAt - now, task);
   }
 
   #disconnect(): void {
@@ -230,8 +254,7 @@ export class Process {
     const machine = this.#machine;
     const life = this.life;
     const randomHex = site.dice.hex;
-    const ask = (address: string, inquiry: Inquiry): Promise<Reply> =>
-      site.ask(machine, life, address, inquiry);
+    const ask = site.askingFrom(machine, this);
     return {
       clock: life,
       randomHex,
@@ -254,17 +277,21 @@ export class Process {
         },
       }),
       storage:
-        ({ machine: source, dataDir }) =>
+        ({ id, cluster, machine: source, dataDir, restore: backup }) =>
         async (prepare) => {
           const disk = machine.disk.view(life);
+          const open = async (isWitness: boolean) => {
+            if (isWitness) return new WitnessMachine();
+            return typeof source === "function" ? source(dataDir, () => {}) : source;
+          };
+          const openMachine = () => open(id === cluster.witness);
+          const restored =
+            backup !== null && "state" in backup
+              ? await restore(disk, backup, { id, cluster, now: life.wallNow(), randomHex, openMachine })
+              : null;
           if (!machine.disk.memory.has(IDENTITY_NAME)) await assertNoRemains(storesOf(machine), disk);
           const { isWitness } = await prepare(disk);
-          const state = isWitness
-            ? new WitnessMachine()
-            : typeof source === "function"
-              ? await source(dataDir, () => {})
-              : source;
-          return { disk, machine: state, release: async () => {} };
+          return { disk, machine: restored ?? (await open(isWitness)), release: async () => {} };
         },
     };
   }
@@ -281,8 +308,9 @@ export class Process {
         this.recognizes = (peer, address) =>
           handlers.recognizes?.({ ...peer, ...(address && { caller: { address, seeks: 0 } }) }) ?? true;
         this.port = { onInquiry: (inquiry) => handlers.onInquiry(inquiry), onCaller: () => {} };
-        site.onPlaced(this.#machine.name, identity);
-        port = site.network.port(identity.replica, this.life);
+        this.network = site.onPlaced(this.#machine, identity);
+        site.rewire();
+        port = this.network.port(identity.replica, this.life);
         await port.start(identity, handlers);
         port.setPeers(this.peers);
       },

@@ -18,6 +18,8 @@ export class RunLog {
   readonly time: ProcessLife;
   readonly reached = new Set<Situation>();
   violation: string | null = null;
+  /** For a run that does not let time pass with `play`. */
+  onViolation = (_text: string): void => {};
 
   constructor(queue = new EventQueue()) {
     this.queue = queue;
@@ -40,6 +42,7 @@ export class RunLog {
   violate(text: string): void {
     this.tell("!", text);
     this.violation ??= text;
+    this.onViolation(text);
   }
 
   /** For an error that nobody has expected. */

@@ -21,6 +21,8 @@ export interface Settings {
   readonly retentionMs: number;
   readonly leaderLeaseMs: number;
   readonly hasPriorities: boolean;
+  /** Otherwise the clocks of the machines drift, and show different times of day. */
+  readonly hasExactClocks?: boolean;
 }
 
 export function drawSettings(dice: Dice): Settings {

@@ -1,6 +1,9 @@
 // The machines of one run, with their DNS and their network, and what must hold whatever happens to them.
 
+import assert from "node:assert/strict";
 import type { Identity } from "../../src/library/replica/ports.js";
+import { type Ask, PATIENCE_MS } from "../../src/library/replica/startup/paced-asking.js";
+import { GENESIS_NAME, unsealed } from "../../src/library/wal/identity.js";
 import { payloadIn } from "../../src/library/wire/frame.js";
 import {
   type Answer,
@@ -11,26 +14,39 @@ import {
   type PeerInfo,
   type Reply,
 } from "../../src/library/wire/newcomer.js";
-import { SimNetwork, UNWATCHED } from "../../src/testing/virtual/network.js";
-import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import { decodeGenesis } from "../../src/paxos/cluster/genesis.js";
+import { GOOD_WIRE, SimNetwork, UNWATCHED, type Wire } from "../../src/testing/virtual/network.js";
 import type { Dice } from "../dice.js";
 import { Machine, type MachineContext, type Observer } from "./machine.js";
-import type { Hardware } from "./process.js";
+import type { Hardware, Process } from "./process.js";
 import type { RunLog } from "./run-log.js";
 import { nameOf, type Settings } from "./settings.js";
 
-/** As over TCP. */
-const ANSWER_MS = 2000;
 /** With this one, the network has wires for all ids, also for those that never start. */
 const HIGHEST_ID = 63;
+/** Runs with rivals replace only a few members. */
+const MAX_RIVAL_ID = 12;
 /** Few, so that machines often get each other's former addresses. */
 const SPARE_ADDRESSES = 2;
 
 /**
  * `true`: every machine, running or not. `any`: any addresses. `split`: only those of the asker's side. `frozen`: what
- * the asker was told first, like a list in its settings. `shared`: also the neighbour's machines.
+ * the asker was told first, like a list in its settings. `shared`: also the neighbour's machines. `running`: only
+ * the machines that have a process, as on Kubernetes.
  */
-export type Dns = "true" | "any" | "split" | "frozen" | "shared";
+export type Dns = "true" | "any" | "split" | "frozen" | "shared" | "running";
+
+interface Connection {
+  /** The machine is there. From now on, only the asker's signal ends the wait. */
+  onConnected(): void;
+  onReply(reply: Reply): void;
+}
+
+/** For a site whose machines run something other than the etcd server. */
+export const NO_MEMBERS: Observer = {
+  follow: () => assert.fail("only a member has a key-value store"),
+  backupDirectory: () => assert.fail("only a member asks for the directory of its backups"),
+};
 
 export class Site implements MachineContext {
   readonly log: RunLog;
@@ -63,6 +79,10 @@ export class Site implements MachineContext {
   #hasStray = false;
   /** The names of the machines that have gone back to a later snapshot than the majority. */
   readonly mayBeForked = new Set<string>();
+  /** An operator may restore a second cluster. Each then has a network of its own in place of `network`. */
+  mayHaveRivals = false;
+  readonly #rivalNetworks = new Map<string, SimNetwork>();
+  readonly #badLinks = new Map<Hardware, Partial<Wire>>();
   onPledge: () => void = () => {};
   /** The forgetful machine has begun to listen. */
   onForgetfulPlaced: () => void = () => {};
@@ -88,6 +108,11 @@ export class Site implements MachineContext {
     this.#made += 1;
     this.machines.push(machine);
     return machine;
+  }
+
+  /** The machine is gone for good, and its address is free. */
+  disconnect(machine: Machine): void {
+    if (this.machines.includes(machine)) this.machines.splice(this.machines.indexOf(machine), 1);
   }
 
   get leaders(): Machine[] {
@@ -128,6 +153,8 @@ export class Site implements MachineContext {
     const { dns, dice, side, machines } = this;
     const isUsed = (address: string): boolean => machines.some((one) => one.address === address);
     if (dns === "shared") return this.#allMachines.map(({ address }) => address);
+    if (dns === "running")
+      return machines.flatMap(({ process, address }) => (process === null ? [] : address));
     // G10 assumes that no list names another cluster's machines.
     const wrong = this.neighbour === null ? 0.05 : 0;
     if (dns === "any")
@@ -143,30 +170,48 @@ export class Site implements MachineContext {
     return this.isPartitioned && this.side.has(a) !== this.side.has(b);
   }
 
-  ask(asker: Hardware, life: ProcessLife, address: string, inquiry: Inquiry): Promise<Reply> {
-    const { dice, noise } = this;
-    if (this.neighbour !== null && inquiry.diskId !== undefined) this.newDisks.add(inquiry.diskId);
-    const travel = (to: Pick<ProcessLife, "after">, arrive: () => void): void => {
-      if (dice.next() >= noise.loss) to.after(dice.next() * noise.delayMs, arrive);
-    };
-    return new Promise((resolve) => {
-      life.after(ANSWER_MS, () => resolve({ silence: "ETIMEDOUT" }));
-      const reply = (answer: Reply) => travel(life, () => resolve(answer));
-      travel(this.log.time, () => {
-        const target = this.#allMachines.find((machine) => machine.address === address);
-        if (target === undefined || this.#isCut(asker, target)) return;
-        const { process } = target;
-        if (process === null) reply({ silence: "ECONNREFUSED" });
-        process?.life.run(() => {
-          const answer = process.port?.onInquiry(inquiry);
-          if (answer !== undefined && "place" in answer && answer.place.replica > HIGHEST_ID / 2) {
-            this.log.violate("progress: members are replaced again and again");
-            return;
-          }
-          if (answer !== undefined && "card" in answer && this.machines.includes(target))
-            this.#onCard(answer.card);
-          reply(answer ? received(answer, process.identity) : { silence: "ECONNREFUSED" });
+  askingFrom(asker: Hardware, process: Process): Ask {
+    return (address, inquiry, signal) =>
+      new Promise((resolve) => {
+        const giveUp = (): void => end({ silence: "ETIMEDOUT" });
+        const end = (reply: Reply): void => {
+          signal.removeEventListener("abort", giveUp);
+          resolve(reply);
+        };
+        signal.addEventListener("abort", giveUp);
+        if (signal.aborted) return giveUp();
+        const connecting = process.life.after(PATIENCE_MS, giveUp);
+        this.#deliver(asker, address, inquiry, {
+          onConnected: () => process.life.cancel(connecting),
+          onReply: (reply) => process.handleInquiry(() => end(reply)),
         });
+      });
+  }
+
+  #deliver(asker: Hardware, address: string, inquiry: Inquiry, { onConnected, onReply }: Connection): void {
+    const { dice, noise, log } = this;
+    if (this.neighbour !== null && inquiry.diskId !== undefined) this.newDisks.add(inquiry.diskId);
+    if (dice.next() < 2 * noise.loss) return;
+    const travel = (arrive: () => void): void => void log.time.after(dice.next() * noise.delayMs, arrive);
+    travel(() => {
+      const target = this.#allMachines.find((machine) => machine.address === address);
+      if (target === undefined || this.#isCut(asker, target)) return;
+      onConnected();
+      const { process } = target;
+      const reset = (): void => reply({ silence: "ECONNREFUSED" });
+      const reply = (answer: Reply): void => {
+        process?.inquiries.delete(reset);
+        travel(() => onReply(answer));
+      };
+      if (process === null) reset();
+      process?.inquiries.add(reset);
+      process?.handleInquiry(() => {
+        const answer = process.port?.onInquiry(inquiry);
+        if (answer === undefined) return reset();
+        if ("place" in answer && answer.place.replica > HIGHEST_ID / 2)
+          return log.violate("progress: members are replaced again and again");
+        if ("card" in answer && this.machines.includes(target)) this.#onCard(answer.card);
+        reply(received(answer, process.identity));
       });
     });
   }
@@ -184,24 +229,55 @@ export class Site implements MachineContext {
     const placed = this.machines.filter(({ process }) => process?.identity);
     const idOf = ({ process }: Machine): number => process!.identity!.replica;
     const knows = (a: Machine, b: Machine): boolean => a.process!.peers.get(idOf(b)) === b.address;
-    let hasChanged = false;
+    const changed = new Set<SimNetwork>();
     for (const a of placed) {
-      for (const b of placed.filter((other) => other !== a)) {
-        const canMeet = knows(a, b) || knows(b, a) || this.network.isLinked(idOf(a), idOf(b));
-        const wire = this.network.wire(idOf(a), idOf(b));
+      const network = a.process!.network!;
+      for (const b of placed.filter((other) => other !== a && other.process!.network === network)) {
+        const canMeet = knows(a, b) || knows(b, a) || network.isLinked(idOf(a), idOf(b));
+        const wire = network.wire(idOf(a), idOf(b));
         const blocked = !canMeet || this.#isCut(a, b);
-        hasChanged ||= wire.blocked !== blocked;
-        wire.blocked = blocked;
+        if (wire.blocked !== blocked) changed.add(network);
+        Object.assign(wire, this.#badLinks.get(a), this.#badLinks.get(b), { blocked });
         if (b === this.lagging) Object.assign(wire, { loss: 0.05, dropKind: "learned" });
         else if (wire.dropKind === "learned") Object.assign(wire, { loss: 0, dropKind: "" });
       }
     }
-    if (hasChanged) this.network.changed();
+    for (const network of changed) network.changed();
   }
 
-  onPlaced(name: string, { clusterId, replica, diskId }: Identity): void {
+  /** Cuts these machines off from all others. */
+  partition(machines: readonly Hardware[]): void {
+    this.side = new Set(machines);
+    this.isPartitioned = true;
+    this.rewire();
+  }
+
+  endPartition(): void {
+    this.isPartitioned = false;
+    this.rewire();
+  }
+
+  /** Changes the links between a machine and all others, also for its later processes. */
+  degradeLinks(machine: Hardware, wire: Partial<Wire>): void {
+    this.#badLinks.set(machine, wire);
+    this.rewire();
+  }
+
+  /** Also ends a partition. */
+  mendLinks(): void {
+    const ids = [...this.#disks.keys()];
+    for (const wire of ids.flatMap((a) => ids.map((b) => this.network.wire(a, b))))
+      Object.assign(wire, GOOD_WIRE, { blocked: wire.blocked });
+    this.#badLinks.clear();
+    this.endPartition();
+  }
+
+  onPlaced(machine: Hardware, identity: Identity): SimNetwork {
+    const { name } = machine;
+    const { clusterId, replica, diskId } = identity;
     this.log.tell(name, `runs as replica ${replica} of ${clusterId}`);
     this.clusterId ??= clusterId;
+    if (this.mayHaveRivals) return this.#networkOfOrigin(originOf(machine) ?? diskId);
     if (clusterId !== this.clusterId) this.log.violate(`oneCluster: ${name} starts a second cluster`);
     if (!this.#disks.has(replica)) {
       this.network.add(replica);
@@ -212,12 +288,28 @@ export class Site implements MachineContext {
       this.#hasStray = hasOtherDisk;
       this.onForgetfulPlaced();
     } else if (hasOtherDisk) this.log.violate(`oneDisk: replica ${replica} starts with another disk`);
-    this.rewire();
+    return this.network;
+  }
+
+  /** A simulated network knows processes by their ids, which rival clusters have in common. */
+  #networkOfOrigin(origin: string): SimNetwork {
+    const ids = Array.from({ length: MAX_RIVAL_ID }, (_, i) => i + 1);
+    const network =
+      this.#rivalNetworks.get(origin) ??
+      new SimNetwork(this.log.queue, this.dice.fork("network"), ids, UNWATCHED, false);
+    this.#rivalNetworks.set(origin, network);
+    return network;
   }
 
   isStray({ name }: Hardware): boolean {
     return (this.#hasStray && name === this.forgetful) || this.mayBeForked.has(name);
   }
+}
+
+/** The disk id of the first founder of the cluster whose data a machine has. Null until it has a genesis. */
+export function originOf({ disk: { memory } }: Hardware): string | null {
+  const bytes = memory.has(GENESIS_NAME) ? unsealed(memory.bytesOf(GENESIS_NAME)) : null;
+  return (bytes && decodeGenesis(bytes)?.members[0]?.diskId) ?? null;
 }
 
 /** Over the wire. */

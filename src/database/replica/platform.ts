@@ -24,7 +24,7 @@ export interface DatabasePlatform {
   /** The clock, the network and the disk of the log. */
   readonly ofReplica: Platform;
   /** Default: the usual limits of `database.fetch`. */
-  readonly limits?: ServiceLimits;
+  readonly limits?: ServiceLimits | undefined;
   /** `closing` ends the check of an import. */
   storedParts(closing: CancelSignal): StoredParts;
   threads(pages: Pages): ThreadPlatform;

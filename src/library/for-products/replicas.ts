@@ -37,8 +37,9 @@ export { ARCHIVE_AGE, counterMetric, STATUS_GAUGES } from "../replica/metrics.js
 export type { Identity, Network, NetworkHandlers, Tunnel } from "../replica/ports.js";
 export { Replica } from "../replica/replica.js";
 export { REPLICA_SIZES } from "../replica/sizes.js";
-export { type Ask, keepAsking, newestAssignment } from "../replica/startup/asking.js";
+export { keepAsking, newestAssignment } from "../replica/startup/asking.js";
 export { JoinInterrupted } from "../replica/startup/decide.js";
+export { type Ask, paced } from "../replica/startup/paced-asking.js";
 export { WitnessMachine } from "../replica/state/witness-machine.js";
 export type {
   Logger,

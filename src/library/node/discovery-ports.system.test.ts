@@ -5,7 +5,9 @@ import { cpSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
+import { PROGRAM } from "../../../test/support/checkout.js";
 import { freePorts } from "../../../test/support/free-port.js";
+import { run } from "../../../test/support/process.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { until } from "../../../test/support/until.js";
 import { createReplica, jsonMachine } from "../../index.js";
@@ -180,10 +182,14 @@ test("a replica that restores the backup of its running cluster again serves not
   const cluster = [0, 1, 2].map((i) => start(i));
   await Promise.all(cluster.map((replica) => replica.ready()));
   await cluster[0]!.commands.add(5);
-  // Two members of the running cluster would soon stop it, but one does not.
-  for (const replica of cluster.slice(0, 2)) await replica.close();
+  for (const replica of cluster) await replica.close();
 
   const again = start(0, "again");
+  const silence = /was restored or imported.* no answer from 127.*start an empty replica in its place/;
+  await until(() => silence.test(again.status().alarms.join()));
+  await assert.rejects(again.queries.total(undefined, { local: true }), silence);
+
+  const survivor = start(2);
   const rivals = /have the same settings, but belong to different clusters/;
   await assert.rejects(again.commands.add(1), rivals);
   await assert.rejects(again.queries.total(), rivals);
@@ -191,6 +197,16 @@ test("a replica that restores the backup of its running cluster again serves not
   await assert.rejects(again.ready({ signal: AbortSignal.timeout(3000) }), rivals);
   assert.match(again.status().alarms.join(), rivals);
   assert.equal(again.members().length, 1);
+  await until(() => rivals.test(survivor.status().alarms.join()));
+
+  // The survivor is gone for good, and a machine with another name gets its address.
+  await Promise.all([survivor.close(), again.close()]);
+  open("new", { discover: { hosts, size: 3 }, address: hosts[2], name: "new" });
+  const restarted = start(0, "again");
+  await assert.rejects(restarted.ready({ signal: AbortSignal.timeout(1500) }), rivals);
+  const [, dataDir] = /synod forget-rivals (\S+)$/.exec(restarted.status().alarms[0]!)!;
+  assert.match((await run(process.execPath, [PROGRAM, "forget-rivals", dataDir!])).stdout, /^Forgot n2 /);
+  assert.equal(await restarted.ready().then(() => restarted.queries.total()), 0);
 });
 
 test("copies with the same secret and token become a cluster of their own, beside one whose members list only a seed", async (t) => {

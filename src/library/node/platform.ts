@@ -1,4 +1,4 @@
-// What a replica gets from the machine on which it runs. The simulated server has another implementation.
+// What a replica gets from the machine on which it runs. The searches have another implementation.
 
 import type { Clock } from "../../base/clock.js";
 import type { RandomHex } from "../../base/random.js";

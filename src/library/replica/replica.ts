@@ -84,6 +84,8 @@ export class Replica<C, R, Q, A> {
   readonly #opening: Opening<C, R, Q, A, ReplicaOptions<C, R, Q, A>>;
   /** What the replica is doing, and can do: see `phase.ts`. */
   #phase: Phase<C>;
+  /** Null until the data directory is open. */
+  #joining: Joining<C, R, Q, A> | null = null;
   /** Both are null until it takes part. */
   #running: Running<C, R, Q, A> | null = null;
   #rosterWatch: RosterWatch | null = null;
@@ -183,7 +185,7 @@ export class Replica<C, R, Q, A> {
   async #start(): Promise<void> {
     try {
       const joining = new Joining(this.#opening, await this.#opening.open());
-      this.#phase = joining;
+      this.#phase = this.#joining = joining;
       this.restoredFrom = joining.opened.restored;
       const { logger } = this.options;
       if (logger !== undefined) {
@@ -286,12 +288,14 @@ export class Replica<C, R, Q, A> {
 
   /** Why it takes no calls although it is open; null if it takes them. */
   get fenceReason(): string | null {
-    return this.#running?.fenceReason ?? null;
+    if (this.#running !== null) return this.#running.fenceReason;
+    const { policy, wording } = this.options;
+    return policy?.refusal ? worded(policy.refusal, wording) : null;
   }
 
   /** Call this when the policy may have changed its mind about calls or readiness. */
   followPolicy(): void {
-    this.#running?.followPolicy();
+    (this.#running ?? this.#joining)?.followPolicy();
     this.waiters.wake();
   }
 
@@ -519,9 +523,14 @@ export class Replica<C, R, Q, A> {
     return this.#running?.genesis.members.map(({ diskId }) => diskId) ?? null;
   }
 
-  /** Whether a later member has shown this cluster's genesis before the roster here had any such member. */
-  get hasGrown(): boolean {
-    return this.#running?.hasGrown ?? false;
+  /** The disk id of its cluster's first founder (G13); undefined until it has the genesis. */
+  get origin(): string | undefined {
+    return this.#joining?.opened.bootstrap.genesis?.members[0]?.diskId;
+  }
+
+  /** Whether it has founded its cluster alone, and that has never had a second member. */
+  get isStillAlone(): boolean {
+    return this.#joining?.isStillAlone ?? false;
   }
 
   /** Whether its cluster has started from no backup or file; false until it takes part. */

@@ -3,7 +3,7 @@
 
 /** Includes suffixes added by a crash, a repair, or a person who kept a copy. */
 const OF_MEMBER =
-  /^(identity|genesis|promise-[ab]|log-\d{10}|snapshot-\d{16}|digests|diverged|ousted|reserve|known-runs|witness)((\.(new|part|damaged|diverged|bak|old|orig|save))|~)*$/;
+  /^(identity|genesis|promise-[ab]|log-\d{10}|snapshot-\d{16}|digests|diverged|ousted|rivals|reserve|known-runs|witness)((\.(new|part|damaged|diverged|bak|old|orig|save))|~)*$/;
 
 export function isMemberFile(name: string): boolean {
   return OF_MEMBER.test(name);

@@ -58,6 +58,8 @@ export interface PeerInfo {
     readonly trustsAsker?: boolean;
     /** It has found its original running, and takes no part (G11). */
     readonly isCopy?: boolean;
+    /** The disk id of its cluster's first founder (G13). Release 0.7.0 does not tell it. */
+    readonly origin?: string | undefined;
   };
   /** Until it has a place: its settings for a new cluster, in words. */
   readonly plan?: string;
@@ -92,8 +94,15 @@ export type Answer = { readonly place: Assignment } | { readonly card: PeerInfo 
 
 export type Sender = Pick<Hello, "clusterId" | "replica" | "diskId" | "run" | "knownVersion">;
 
-/** `silence`: why there was no answer, such as an error code. `sender`: a replica of any release says hello first. */
-export type Reply = (Answer | { readonly silence: string }) & { readonly sender?: Sender };
+export interface Silence {
+  /** Why there was no answer, such as an error code. */
+  readonly silence: string;
+  /** The other side has accepted the connection, and may still answer. */
+  readonly isPending?: boolean;
+}
+
+/** `sender`: a replica of any release says hello first. */
+export type Reply = (Answer | Silence) & { readonly sender?: Sender };
 
 export function encodeInquiry(inquiry: Inquiry): Uint8Array {
   const writer = startFrame(FRAME_KINDS.inquiry);

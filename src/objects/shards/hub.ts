@@ -62,8 +62,6 @@ export class Hub implements HubPort {
   #identity: Identity | null = null;
   #plan: Plan | null = null;
   #isPlanConfirmed = false;
-  /** While this is `held`, there is a plan, but the hosts have not been given it. */
-  #copies: "unplanned" | "held" | "started" = "unplanned";
   #resets = 0;
   /** When the link from each of these nodes was last found to be blocked by one long message. */
   readonly #blockedAt = new Map<NodeId, number>();
@@ -124,8 +122,7 @@ export class Hub implements HubPort {
         this.warn({ code: "STOPPED", text: `this node has stopped: ${error.message}` });
     });
     this.placementGroup.replica.waiters.observe(() => {
-      const isReleased = this.#copies === "held" && !this.#mayHaveRival;
-      if (isReleased || this.#refusal !== this.view.refusal) this.#viewChanged();
+      if (this.#refusal !== this.view.refusal) this.#viewChanged();
     });
     this.#followPlan().catch(this.fail);
     this.#confirmPlan().catch(this.fail);
@@ -226,16 +223,12 @@ export class Hub implements HubPort {
     this.placementGroup.replica.clock.soon(() => this.#sendView());
   }
 
+  /** The shards do not need the placement group, so only its reasons of G13 concern them. */
   get #refusal(): string | undefined {
-    const { options, fenceReason } = this.placementGroup.replica;
-    // The shards do not need the placement group, so its other reasons do not concern them.
-    return options.policy?.refusal ? (fenceReason ?? undefined) : undefined;
-  }
-
-  /** Beside the old cluster, restored copies would take commands, and run its alarms and effects again (G10). */
-  get #mayHaveRival(): boolean {
-    const { policy } = this.placementGroup.replica.options;
-    return policy?.holdsCommands === true || Boolean(policy?.refusal);
+    const { options, unreadyReason } = this.placementGroup.replica;
+    const { policy } = options;
+    const isStopped = policy?.refusal || (policy?.holdReason && policy.alarms.length > 0);
+    return isStopped ? (unreadyReason ?? undefined) : undefined;
   }
 
   get #report(): NodeReport {
@@ -282,7 +275,12 @@ export class Hub implements HubPort {
   #sendView(): void {
     if (!this.#isViewDue) return;
     this.#isViewDue = false;
-    if (this.#identity === null) return;
+    // No copy starts before the placement group takes part, which a restored one may not do for long (G13).
+    if (this.#identity === null) {
+      this.view = { ...NO_VIEW, refusal: this.#refusal };
+      this.#router.onView(this.view);
+      return;
+    }
     this.#sendReport();
     const { replica: self, incarnation } = this.#identity;
     const nodes = new Map<NodeId, ConnectedNode>([[self, { ...this.#report, connection: 0 }]]);
@@ -296,10 +294,7 @@ export class Hub implements HubPort {
       this.#plan === null
         ? { ...surroundings, stage: "joining" }
         : plannedView(surroundings, this.#plan, this.#isPlanConfirmed);
-    if (this.#plan !== null && this.#copies !== "started")
-      this.#copies = this.#mayHaveRival ? "held" : "started";
-    const ofHosts: View = this.#copies === "held" ? { ...surroundings, stage: "joining" } : this.view;
-    for (const host of this.#hosts) host.onView(ofHosts);
+    for (const host of this.#hosts) host.onView(this.view);
     for (const part of [this.#router, this.#planner, this.backups]) part.onView(this.view);
   }
 

@@ -67,7 +67,7 @@ export class Readiness {
     const first = this.#untilNoObstacle(options);
     // The placement group is not needed. But if it is not ready either, its error says more.
     await Promise.race([first, this.#control.ready(options).then(() => cancelable(first))]);
-    // A group of one needs nobody. It is not ready if it was restored beside its old cluster (G10).
+    // A group of one needs nobody. It is not ready once it has found a rival (G13).
     if (this.#control.members().length === 1)
       await this.#control.ready(options).catch((error: unknown) => Promise.reject(router.failure ?? error));
     const begun = router.clock.now();

@@ -20,7 +20,7 @@ const LEFT_OVER: readonly [RegExp, string][] = [
   [SNAPSHOT_PART, "a partly received snapshot; the next start deletes it"],
   [SNAPSHOT_DAMAGED, `a damaged snapshot that was set aside; ${KEEP_DAMAGED}`],
   [SNAPSHOT_DIVERGED, `a state that differed from the majority's; ${KEEP_DAMAGED}`],
-  [/^(identity|genesis|diverged|ousted|reserve)\.new$/, "an incomplete file, which is never read"],
+  [/^(identity|genesis|diverged|ousted|rivals|reserve)\.new$/, "an incomplete file, which is never read"],
 ];
 
 /** `isMachine`: the state of the machine is in the snapshots, not in a store. */

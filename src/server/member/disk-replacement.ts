@@ -10,6 +10,7 @@ import {
   keepAsking,
   type Logger,
   newestAssignment,
+  paced,
 } from "../../library/for-products/replicas.js";
 import {
   isOfDirectory,
@@ -86,7 +87,7 @@ export class DiskReplacement {
     // Most members are ready by then.
     await sleep(clock, ASK_MS, signal);
     if (signal.aborted) return false;
-    const ask = await this.#host.openAsking();
+    const ask = paced(clock, await this.#host.openAsking());
     const round = async () => {
       const replies = await Promise.all(addresses.map((other) => ask(other, { address }, signal)));
       return newestAssignment(replies) ?? null;

@@ -17,11 +17,11 @@ import { isRetired, readShared } from "../../../src/database/blocks/sharing/shar
 import type { Outcome } from "../../../src/database/replica/pages/proposing/commit.js";
 import { StateClosed, StateCorrupt } from "../../../src/library/machine/machine.js";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
-import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
+import type { PageLife } from "../../../test/support/page-cluster.js";
 import { type Dice, streamOf } from "../../dice.js";
 import { trace } from "../../search/current-run.js";
 import { drawShape, SHAPE_SITUATIONS } from "../cluster-shape.js";
-import { FAULT_SITUATIONS, Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
+import { FAULT_SITUATIONS, Faults } from "../faults.js";
 import {
   checkLog,
   contentOf,
@@ -32,6 +32,7 @@ import {
   watchMachine,
 } from "../machine-checks.js";
 import { tinySizes } from "../tiny-sizes.js";
+import { DatabaseCluster } from "../world/cluster.js";
 import { assertSame, editAtRandom } from "./edits.js";
 
 export const PAGE_SITUATIONS = [
@@ -55,7 +56,7 @@ export class PagesRun {
   readonly reached = new Set<Situation>();
   readonly #reach = (situation: Situation): void => void this.reached.add(situation);
   readonly #dice: Dice;
-  readonly #world: PageCluster;
+  readonly #world: DatabaseCluster;
   readonly #faults: Faults;
   /** Even after an import, a new member has the empty file until it has caught up. */
   readonly #contents = new Map<StateId, Uint8Array>([[FIRST_ID, new Uint8Array(0)]]);
@@ -65,15 +66,17 @@ export class PagesRun {
 
   constructor(seed: number) {
     this.#dice = streamOf(seed, "workload");
-    const onStart = (life: PageLife): void => watchMachine(this.#world, life, this.#reach);
     const shape = drawShape(this.#dice.fork("shape"), () => ({ bytes: this.#drawFile() }), this.#reach);
     this.#firstContent = shape.imported?.bytes ?? new Uint8Array(0);
-    this.#world = new PageCluster({
+    this.#world = new DatabaseCluster({
       ...shape,
-      seed,
+      dice: streamOf(seed, "cluster"),
       sizes: tinySizes(this.#dice.fork("sizes")),
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
-      onStart,
+      launch: (process) => {
+        const life = process.runReplica();
+        watchMachine(this.#world, life, this.#reach);
+        return life;
+      },
     });
     this.#faults = new Faults(this.#world, this.#dice.fork("faults"), this.#reach);
   }

@@ -6,9 +6,9 @@ import { MemoryFolder } from "../../../src/database/blocks/files/memory-folder.j
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { inspect } from "../../../src/database/engine/inspection.js";
 import { sqliteModule } from "../../../src/database/engine/sqlite-module.js";
-import type { ImportedFile } from "../../../test/support/page-cluster.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import type { Dice } from "../../dice.js";
+import type { ImportedFile } from "../world/cluster.js";
 import { DONE, NativeConnection } from "./native.js";
 
 /** `schema` is a script that creates the table `bulk`, among others. */

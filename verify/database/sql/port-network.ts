@@ -10,8 +10,9 @@ import { NotSent } from "../../../src/library/for-products/http.js";
 import { Port } from "../../../src/sql/api/port.js";
 import { refusalOfWatch } from "../../../src/sql/api/send-events.js";
 import { WATCH_PATH } from "../../../src/sql/hrana/extensions.js";
-import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
+import type { PageLife } from "../../../test/support/page-cluster.js";
 import type { Dice } from "../../dice.js";
+import type { DatabaseCluster } from "../world/cluster.js";
 import type { Situation } from "./situations.js";
 
 export const TOKENS = {
@@ -30,13 +31,13 @@ interface Host {
 }
 
 export class PortNetwork implements Transport {
-  readonly #world: () => PageCluster;
+  readonly #world: () => DatabaseCluster;
   readonly #dice: Dice;
   readonly #reach: (situation: Situation) => void;
   readonly #hosts = new Map<string, Host>();
   isFaulty = false;
 
-  constructor(world: () => PageCluster, dice: Dice, reach: (situation: Situation) => void) {
+  constructor(world: () => DatabaseCluster, dice: Dice, reach: (situation: Situation) => void) {
     this.#world = world;
     this.#dice = dice;
     this.#reach = reach;

@@ -4,8 +4,9 @@ import type { ChannelEnd, Delivery } from "../../../src/library/threads/thread-p
 import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
 import type { Task } from "../../../src/testing/virtual/event-queue.js";
 import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
-import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
 import type { Dice } from "../../dice.js";
+import type { DatabaseCluster } from "../world/cluster.js";
+import type { NewProcess } from "../world/machine.js";
 
 /** The code of a call whose process has ended. */
 export const CRASHED = "CRASHED";
@@ -76,8 +77,8 @@ class Lane implements ChannelEnd {
 }
 
 export class ProgramThread extends ProcessLife {
-  readonly #world: PageCluster;
-  readonly #life: PageLife;
+  readonly #world: DatabaseCluster;
+  readonly #life: NewProcess;
   /** For each call in flight, the function that rejects it. */
   readonly #calls = new Set<(error: Error) => void>();
   #stalls = 0;
@@ -90,7 +91,7 @@ export class ProgramThread extends ProcessLife {
   readonly inbound: Lane;
   readonly outbound: Lane;
 
-  constructor(world: PageCluster, life: PageLife, dice: Dice) {
+  constructor(world: DatabaseCluster, life: NewProcess, dice: Dice) {
     super(world.time.queue, dice, 1, life.process.now() + dice.pick([-60_000, -300, 300, 60_000]));
     this.#world = world;
     this.#life = life;

@@ -172,7 +172,7 @@ async function harass({ dice, world, servers }: Stage): Promise<void> {
     const from = dice.pick(world.ids);
     if (dice.chance(0.03)) servers.get(from)!.killWorker();
     const question = encodeLockRequest({
-      from,
+      from: world.life(from).replica.options.id,
       wish: Wish.release,
       number: Number.MAX_SAFE_INTEGER,
       leaseMs: 0,

@@ -6,6 +6,8 @@ import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
 import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
 import { injects } from "../../search/current-run.js";
 import { checkMajorityServes } from "../../search/majority-serves.js";
+import { cure, SICKNESSES } from "../../world/sicknesses.js";
+import type { LastingFault } from "../../world/situations.js";
 import { type Client, statementsIn } from "./client.js";
 import { LASTING_FAULTS } from "./situations.js";
 import type { Stage } from "./stage.js";
@@ -22,7 +24,7 @@ const THIN_LINK = { stallMs: 2500 };
 const AT_ONCE_MS = 50;
 /** The history ignores what runs under this number. */
 const NO_CLIENT = -1;
-const DAY_MS = 86_400_000;
+const THIN_BYTES_PER_MS = [30, 100];
 
 interface Patient {
   readonly stage: Stage;
@@ -33,8 +35,8 @@ interface Patient {
 }
 
 /** Each lasts until the trial is over, and then mends what it has done. */
-const FAULTS: Record<(typeof LASTING_FAULTS)[number], (patient: Patient) => Promise<void>> = {
-  async "a migration fails in a restart loop"({ stage, id, isOver }) {
+const OF_MIGRATIONS = {
+  async "a migration fails in a restart loop"({ stage, id, isOver }: Patient): Promise<void> {
     const { world, dice } = stage;
     const closes = dice.chance(0.3);
     while (!isOver()) {
@@ -47,32 +49,29 @@ const FAULTS: Record<(typeof LASTING_FAULTS)[number], (patient: Patient) => Prom
       await world.start(id).replica.ready();
     }
   },
-  async "a migrator's machine stays silent"({ stage, id, keepWriting }) {
+  async "a migrator's machine stays silent"({ stage, id, keepWriting }: Patient): Promise<void> {
     await duringMigration(stage, id, async () => stage.world.isolate(id));
     await checkFailsFast(stage, id);
     await keepWriting();
     stage.world.heal();
   },
-  async "a disk stays full"({ stage, id, keepWriting }) {
-    const { memory } = stage.world.disk(id);
-    stage.faults.hasFilledDisk = true;
-    memory.quota = 0;
-    await keepWriting();
-    memory.quota = Number.POSITIVE_INFINITY;
-  },
-  async "a link stays thin"({ stage: { world, dice }, id, keepWriting }) {
-    world.isolate(id, { bytesPerMs: dice.pick([30, 100]) });
-    await keepWriting();
-    world.heal();
-  },
-  async "a clock stays wrong"({ stage, id, keepWriting }) {
-    const { process } = stage.world.life(id);
-    stage.hasRightClocks = false;
-    process.wallAhead = stage.dice.pick([-DAY_MS, DAY_MS]);
-    await keepWriting();
-    process.wallAhead = 0;
-  },
 };
+
+function isOfMigrations(fault: string): fault is keyof typeof OF_MIGRATIONS {
+  return Object.hasOwn(OF_MIGRATIONS, fault);
+}
+
+async function suffer(fault: LastingFault, { stage, id, isOver, keepWriting }: Patient): Promise<void> {
+  const { site } = stage.world;
+  const machine = stage.world.machine(id);
+  stage.faults.hasFilledDisk ||= fault === "a minority's disks stay full";
+  stage.hasRightClocks &&= fault !== "a minority's clocks stay wrong";
+  await Promise.all([
+    SICKNESSES[fault]({ site, machine, thinBytesPerMs: THIN_BYTES_PER_MS, isOver }),
+    keepWriting(),
+  ]);
+  cure(site, machine);
+}
 
 /** Y3, on a replica that is cut off. */
 async function checkFailsFast(stage: Stage, id: number): Promise<void> {
@@ -125,13 +124,17 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
     fault,
     durationMs: DURATION_MS,
     maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
-    ...(fault === "a link stays thin" && THIN_LINK),
+    ...(fault === "a minority's links stay thin" && THIN_LINK),
     callers: world.holders.filter((each) => each !== id).map((healthy) => () => write(healthy)),
     now: () => world.time.now(),
     sleep: (ms) => world.sleep(ms),
   }).then(() => {
     isOver = true;
   });
-  await Promise.all([checked, FAULTS[fault]({ stage, id, isOver: () => isOver, keepWriting })]);
+  const patient = { stage, id, isOver: () => isOver, keepWriting };
+  await Promise.all([
+    checked,
+    isOfMigrations(fault) ? OF_MIGRATIONS[fault](patient) : suffer(fault, patient),
+  ]);
   stage.reach(fault);
 }

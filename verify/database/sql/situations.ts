@@ -1,6 +1,7 @@
 // What a campaign of the search `database` must come across, or it has not tried what it claims to.
 
 import { ARCHIVE_SITUATIONS } from "../../archive/situations.js";
+import { LASTING_FAULTS as OF_ANY_PRODUCT, RESTORE_SITUATIONS } from "../../world/situations.js";
 import { SHAPE_SITUATIONS } from "../cluster-shape.js";
 import { FAULT_SITUATIONS } from "../faults.js";
 import { MACHINE_SITUATIONS } from "../machine-checks.js";
@@ -8,9 +9,7 @@ import { MACHINE_SITUATIONS } from "../machine-checks.js";
 export const LASTING_FAULTS = [
   "a migration fails in a restart loop",
   "a migrator's machine stays silent",
-  "a disk stays full",
-  "a link stays thin",
-  "a clock stays wrong",
+  ...OF_ANY_PRODUCT,
 ] as const;
 
 export const HANGS = [
@@ -27,6 +26,7 @@ export const SQL_SITUATIONS = [
   ...FAULT_SITUATIONS,
   ...MACHINE_SITUATIONS,
   ...ARCHIVE_SITUATIONS,
+  ...RESTORE_SITUATIONS,
   "a program stalls for milliseconds",
   "a program stalls for seconds",
   "a replica's thread dies with calls in flight",

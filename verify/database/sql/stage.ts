@@ -2,12 +2,12 @@
 
 import assert from "node:assert/strict";
 import type { StateId } from "../../../src/database/blocks/blocks.js";
-import { post, programOf } from "../../../src/database/border-for-tests.js";
+import { SharedState } from "../../../src/database/border/shared-state.js";
+import { post, programSideOf } from "../../../src/database/border-for-tests.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
 import type { ProgramSide } from "../../../src/database/program/program-side.js";
 import type { RemoteConnection } from "../../../src/database/program/remote-connection.js";
 import type { Context } from "../../../src/database/replica/sessions/context.js";
-import { Sessions } from "../../../src/database/replica/sessions/sessions.js";
 import type { ThreadPlatform } from "../../../src/database/replica/workers/port.js";
 import { SimulatedThreads } from "../../../src/database/replica/workers/threads-for-tests.js";
 import { SimulatedSync } from "../../../src/database/sync-for-tests.js";
@@ -16,14 +16,14 @@ import type { Ran, Run } from "../../../src/database/tasks/messages.js";
 import { abandoned, killedByOperator } from "../../../src/database/tasks/signals.js";
 import { type Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import type { HranaService } from "../../../src/sql/hrana/service.js";
-import { PageCluster, type PageLife } from "../../../test/support/page-cluster.js";
 import { ArchiveCheck } from "../../archive/archive-check.js";
-import { archiveTo } from "../../archive/cluster.js";
 import { type Dice, streamOf } from "../../dice.js";
 import { drawShape } from "../cluster-shape.js";
-import { Faults, REQUEST_TIMEOUT_MS } from "../faults.js";
+import { Faults } from "../faults.js";
 import { watchMachine } from "../machine-checks.js";
 import { tinySizes } from "../tiny-sizes.js";
+import { DatabaseCluster } from "../world/cluster.js";
+import type { DatabaseLife, NewProcess } from "../world/machine.js";
 import { BorderWatch } from "./border-watch.js";
 import { FinalReads } from "./final-reads.js";
 import { History } from "./history.js";
@@ -76,7 +76,7 @@ export class Stage {
   readonly reached = new Set<Situation>();
   readonly reach = (situation: Situation): void => void this.reached.add(situation);
   readonly dice: Dice;
-  readonly world: PageCluster;
+  readonly world: DatabaseCluster;
   readonly faults: Faults;
   readonly ports: PortNetwork;
   readonly archive: ArchiveCheck;
@@ -103,7 +103,6 @@ export class Stage {
     this.dice = streamOf(seed, "workload");
     this.ports = new PortNetwork(() => this.world, this.dice.fork("ports"), this.reach);
     this.archive = new ArchiveCheck(seed);
-    const onStart = (life: PageLife): void => void this.servers.set(life.id, this.#assemble(life));
     this.statements = new Statements(this.dice.fork("statements"));
     this.firstScript = `${this.statements.firstScript()}; ${WATCHED_VIEW}`;
     const shape = drawShape(
@@ -112,13 +111,12 @@ export class Stage {
       this.reach,
     );
     this.importedFile = shape.imported?.bytes;
-    this.world = new PageCluster({
+    this.world = new DatabaseCluster({
       ...shape,
-      seed,
+      dice: streamOf(seed, "cluster"),
       sizes: tinySizes(this.dice.fork("sizes")),
-      requestTimeoutMs: REQUEST_TIMEOUT_MS,
-      archivesLog: this.archive.isOn,
-      onStart,
+      backups: this.archive.isOn ? this.archive : undefined,
+      launch: (process) => this.#launch(process),
     });
     this.faults = new Faults(this.world, this.dice.fork("faults"), this.reach);
     this.hasMigrators = this.dice.chance(0.5);
@@ -145,35 +143,47 @@ export class Stage {
     if (situation !== undefined) this.reach(situation);
   }
 
-  #assemble(life: PageLife): Server {
+  #launch(process: NewProcess): DatabaseLife {
     const { world } = this;
-    const dice = this.dice.fork(`threads ${life.id}`);
-    const { replica, pages } = life;
-    watchMachine(world, life, this.reach);
-    const { store, past, plan, isOn } = this.archive;
-    past.follow(life.machine, () => world.time.wallNow());
-    if (isOn) archiveTo(store, past, replica, plan);
-    const threads = new SimulatedThreads({
-      clock: replica.clock,
-      random: dice.fork("engine"),
-      pages,
-      sizes: world.sizes,
-      delayMs: () => dice.next() * (dice.chance(0.1) ? 20 : 0.5),
-    });
-    const sessions = new Sessions(replica, pages, this.#watched(threads), {
-      ...TIMEOUTS,
-      maxAgeMs: this.maxAgeMs,
-    });
-    this.ports.add(life, sessions);
-    const thread = new ProgramThread(world, life, dice.fork("program"));
-    const program = programOf(life, {
-      sessions,
-      threads,
+    const dice = this.dice.fork(`threads ${process.id}`);
+    const thread = new ProgramThread(world, process, dice.fork("program"));
+    const [programEnd, replicaEnd] = thread.channel;
+    const shared = new SharedState();
+    let threads!: SimulatedThreads;
+    const life = process.runReplica({
+      sql: { ...TIMEOUTS, maxAgeMs: this.maxAgeMs },
       limits: LIMITS,
-      clock: thread,
-      channel: thread.channel,
-      died: thread.replicaDied,
+      end: replicaEnd,
+      shared,
+      now: thread.now(),
+      threads: (pages) => {
+        threads = new SimulatedThreads({
+          clock: process.process,
+          random: dice.fork("engine"),
+          pages,
+          sizes: world.sizes,
+          delayMs: () => dice.next() * (dice.chance(0.1) ? 20 : 0.5),
+        });
+        return this.#watched(threads);
+      },
     });
+    const { sessions } = life;
+    const border = { sessions, threads, shared, clock: thread, end: programEnd, died: thread.replicaDied };
+    this.servers.set(life.id, this.#assemble(life, programSideOf(life, border), thread, threads));
+    return life;
+  }
+
+  #assemble(
+    life: DatabaseLife,
+    program: ProgramSide,
+    thread: ProgramThread,
+    threads: SimulatedThreads,
+  ): Server {
+    const { world } = this;
+    const { replica, sessions } = life;
+    watchMachine(world, life, this.reach);
+    this.archive.past.follow(life.machine, () => world.time.wallNow());
+    this.ports.add(life, sessions);
     this.#watchInPlace(sessions.context.inPlace, "a read runs in place");
     this.#watchInPlace(program.quickReads.inPlace, "a read runs in the program's thread");
     this.finalReads.watch(life, sessions.context, program.quickReads);

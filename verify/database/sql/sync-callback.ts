@@ -6,7 +6,7 @@ import { every } from "../../../src/base/wait.js";
 import type { Steps, Wait } from "../../../src/database/program/sync/waits.js";
 import { Session } from "../../../src/database/replica/sessions/session.js";
 import { drive } from "../../../src/database/sync-for-tests.js";
-import { REQUEST_TIMEOUT_MS } from "../faults.js";
+import { REQUEST_TIMEOUT_MS } from "../world/machine.js";
 import type { Server, Stage } from "./stage.js";
 
 /** Y1: a catch-up serves for this long. */

@@ -6,8 +6,9 @@ import { watch } from "../../../src/database/program/live-query.js";
 import type { RemoteReplica } from "../../../src/database/program/remote-replica.js";
 import { Failure, type TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import { SqlError } from "../../../src/sql/queries/sql-error.js";
-import type { PageCluster, PageLife } from "../../../test/support/page-cluster.js";
+import type { PageLife } from "../../../test/support/page-cluster.js";
 import type { Dice } from "../../dice.js";
+import type { DatabaseCluster } from "../world/cluster.js";
 import type { Statements } from "./statements.js";
 
 /** Belongs to the first script. */
@@ -18,7 +19,7 @@ const REST_MS = 600;
 /** What watchers use of the stage. */
 interface Stage {
   readonly dice: Dice;
-  readonly world: PageCluster;
+  readonly world: DatabaseCluster;
   readonly statements: Statements;
   excuse(failure: Pick<Failure, "code" | "message">, sql: string): void;
 }

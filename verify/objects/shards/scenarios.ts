@@ -1,7 +1,7 @@
 // The scenarios of the searches `shard-trials` and `shards`. A full campaign has 30 even seeds, so neither search can
 // have more scenarios than that.
 import type { Scenario, Scenarios } from "../../scenario.js";
-import type { LASTING_FAULTS } from "../../server/situations.js";
+import type { LASTING_FAULTS } from "../../world/situations.js";
 import { ABORTED_DEPLOY, BAD_MIGRATION, ROLLBACK, TWO_MIGRATIONS, withStory } from "../scenarios.js";
 
 /** Most trials need a cluster that may lose a node. */
@@ -41,6 +41,7 @@ const TRIALS = {
   fullMinority: sickWith("a minority's disks stay full"),
   thinLinks: sickWith("a minority's links stay thin"),
   wrongClocks: sickWith("a minority's clocks stay wrong"),
+  starvedMinority: { ...sickWith("a minority stays short of CPU"), discovers: true },
 } satisfies Scenarios;
 
 const LOST_MAJORITY: Scenario = {

@@ -4,7 +4,7 @@
 import { rm } from "node:fs/promises";
 import { Dice } from "../../dice.js";
 import type { Search } from "../../search/search.js";
-import { LASTING_FAULTS } from "../../server/situations.js";
+import { LASTING_FAULTS } from "../../world/situations.js";
 import { Callers } from "../callers.js";
 import { Causes } from "../causes.js";
 import { KEYS, Release } from "../program.js";

@@ -1,15 +1,14 @@
 // Asks a member of a cluster which place it has reserved for a new member: at its peer port, or over the network
 // of a program. See `wire/newcomer.ts`.
 
-import { setMaxListeners } from "node:events";
 import { connect, type Socket } from "node:net";
 import { type HostPort, parseHostPort } from "../../../base/host-port.js";
-import { clearTimeout, setTimeout, type Timer } from "../../../runtime/timers.js";
+import { clearTimeout, setImmediate, setTimeout } from "../../../runtime/timers.js";
 import { CertificateError } from "../../../transport/tls/certificate-error.js";
 import { isOfTls } from "../../../transport/tls/handshake-fault.js";
 import type { PeerTls } from "../../../transport/tls/peer-tls.js";
 import type { ReplicaNetwork } from "../../replica/custom/network.js";
-import type { Ask } from "../../replica/startup/asking.js";
+import { type Ask, PATIENCE_MS } from "../../replica/startup/paced-asking.js";
 import { FRAME_KINDS, FrameParser, payloadIn } from "../../wire/frame.js";
 import { decodeHello, decodeRefusal } from "../../wire/handshake.js";
 import {
@@ -22,8 +21,6 @@ import {
 import { lookUpPeer } from "./peer-names.js";
 import { SecureLinks } from "./secure-links.js";
 
-/** How long to wait for the answer. */
-const ANSWER_MS = 2000;
 const NOT_A_MEMBER = "it is not a peer port of this release";
 /** Parsing the certificates again for each inquiry would cost as much as its handshake. */
 const dialers = new WeakMap<PeerTls, Promise<SecureLinks>>();
@@ -49,7 +46,7 @@ export function certificateSilence(error: unknown): Reply {
 /** What it would report is reported by the network, which uses the same files. */
 async function openDialer(tls: PeerTls): Promise<SecureLinks> {
   try {
-    const secure = await SecureLinks.open({ tls, handshakeMs: ANSWER_MS, tell() {}, onConnection() {} });
+    const secure = await SecureLinks.open({ tls, handshakeMs: PATIENCE_MS, tell() {}, onConnection() {} });
     // Outgoing connections need none of its timers.
     secure.close();
     return secure;
@@ -62,7 +59,7 @@ async function openDialer(tls: PeerTls): Promise<SecureLinks> {
 /** The network has the method `ask`. */
 export function askOver(network: ReplicaNetwork): Ask {
   return (member, inquiry, signal) =>
-    inTime("no answer", signal, (end) => {
+    firstReply("no answer", signal, (end) => {
       network.ask!(member, encodeInquiry(inquiry)).then(
         (answer) => end(replyIn(payloadIn(answer, MAX_ANSWER_BYTES)) ?? { silence: "the answer is damaged" }),
         (error: unknown) => end({ silence: error instanceof Error ? error.message : String(error) }),
@@ -78,7 +75,7 @@ async function askAt(
   signal: AbortSignal,
 ): Promise<Reply> {
   let socket: Socket | undefined;
-  const reply = await inTime("ETIMEDOUT", signal, (end) => {
+  const reply = await firstReply("ETIMEDOUT", signal, (end) => {
     const begin = (fault: string | null = null) => {
       if (fault === null) socket?.write(encodeInquiry(inquiry));
       else end({ silence: fault });
@@ -87,6 +84,7 @@ async function askAt(
     let greeting: Pick<Reply, "sender"> = {};
     const options = { ...address, lookup: lookUpPeer };
     socket = secure?.connect(0, options, begin) ?? connect(options, begin);
+    limitConnecting(socket, () => end({ silence: "ETIMEDOUT" }));
     socket.on("data", (chunk: Uint8Array) => {
       parser.push(chunk);
       for (let payload = parser.next(); payload !== null; payload = parser.next()) {
@@ -106,26 +104,28 @@ async function askAt(
   return isPlain ? askAt(address, inquiry, null, signal) : reply;
 }
 
-/** Resolves with the first reply that `ask` gives, or with `silence` if that takes too long. */
-function inTime(
+/** A slow process gets as long as it needs, but a machine that is not there does not. */
+function limitConnecting(socket: Socket, giveUp: () => void): void {
+  // If this process is the slow one, the news of the connection comes after the timer, in the same turn.
+  const timer = setTimeout(() => setImmediate(() => socket.connecting && giveUp()), PATIENCE_MS);
+  socket.once("close", () => clearTimeout(timer));
+  // Otherwise nothing would show that the machine has rebooted meanwhile.
+  socket.once("connect", () => socket.setKeepAlive(true, PATIENCE_MS));
+}
+
+/** Resolves with the first reply that `ask` gives, or with `silence` at the signal. */
+function firstReply(
   silence: string,
   signal: AbortSignal,
   ask: (end: (reply: Reply) => void) => void,
 ): Promise<Reply> {
-  // Many members are asked at once.
-  setMaxListeners(0, signal);
-  let timer: Timer;
   let giveUp: () => void;
   return new Promise<Reply>((resolve) => {
     giveUp = () => resolve({ silence });
-    timer = setTimeout(giveUp, ANSWER_MS);
     signal.addEventListener("abort", giveUp);
     if (signal.aborted) giveUp();
     else ask(resolve);
-  }).finally(() => {
-    clearTimeout(timer);
-    signal.removeEventListener("abort", giveUp);
-  });
+  }).finally(() => signal.removeEventListener("abort", giveUp));
 }
 
 /** Null if more has to come: every connection begins with a hello. */

@@ -5,6 +5,7 @@ import { every, inTime, sleep } from "../../../base/wait.js";
 import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { REPLICA, Sentence, say, type Words, worded } from "../../faults/sentence.js";
+import type { Disk } from "../../wal/disk.js";
 import { isBusy } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { Absences } from "../members/absences.js";
@@ -13,8 +14,8 @@ import type { LocalReplica, MembershipReconciler } from "../members/member-path.
 import { decodeAnswer, type Entrant, encodeRequest } from "../members/requests.js";
 import { lacksTolerance, type MembershipPolicy } from "../members/vote-handover.js";
 import type { Network } from "../ports.js";
-import type { ReplicaConfig } from "../replica-config.js";
-import { DiscoveringNetwork } from "./discovering-network.js";
+import { FaultLog } from "../reception.js";
+import { DiscoveringNetwork, type DiscoveringReplica } from "./discovering-network.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
 
 const TICK_MS = 500;
@@ -28,13 +29,11 @@ const ARRIVAL_MS = 60_000;
 /** Long enough to restart all members with a larger size. */
 const OUTGROWN_MS = 600_000;
 
-type Owner = LocalReplica & {
-  readonly options: ReplicaConfig;
-  readonly firstDiskIds: readonly string[] | null;
-  readonly hasGrown: boolean;
-  readonly reconciler: Pick<MembershipReconciler, "answer" | "reconcile" | "view"> | null;
-  followPolicy(): void;
-};
+type Owner = LocalReplica &
+  DiscoveringReplica & {
+    readonly reconciler: Pick<MembershipReconciler, "answer" | "reconcile" | "view"> | null;
+    followPolicy(): void;
+  };
 
 export class AutoMembership implements MembershipPolicy {
   readonly size: number;
@@ -44,6 +43,7 @@ export class AutoMembership implements MembershipPolicy {
   readonly #replica: () => Owner;
   readonly #settings: DiscoverySettings;
   readonly #ports: DiscoveryPorts;
+  readonly #faults: FaultLog;
   /** Of the members that have no connection to this one. */
   readonly #absences = new Absences();
   /** For how long each member that has resigned has been connected since. */
@@ -63,19 +63,22 @@ export class AutoMembership implements MembershipPolicy {
     this.#replica = replica;
     this.#settings = settings;
     this.#ports = ports;
+    this.#faults = new FaultLog(ports.clock, ({ text }) => ports.report(text));
     this.network = new DiscoveringNetwork(network, replica, settings, ports, {
       onListening: () => {
         this.#isNew = !replica().voters.includes(replica().options.id);
         if (replica().isOpen) this.#stopTicking = every(ports.clock, TICK_MS, () => this.#tick());
       },
-      onSearched: () => {
-        if (this.#isStillAlone) replica().followPolicy();
+      onFindings: () => {
+        for (const alarm of this.alarms) this.#faults.tell(0, alarm);
+        replica().followPolicy();
       },
-      onEntrant: (entrant) => {
-        void this.#admit(entrant);
-        return this.#refused?.diskId === entrant.diskId ? this.#refused.text : undefined;
-      },
+      onEntrant: (entrant) => this.#answerEntrant(entrant),
     });
+  }
+
+  open(disk: Disk, onFailed: (error: Error) => void): Promise<void> {
+    return this.network.open(disk, onFailed);
   }
 
   get #own(): Member | undefined {
@@ -85,44 +88,46 @@ export class AutoMembership implements MembershipPolicy {
 
   /** As after a restore: the cluster is to have several members, but has never had a second one. */
   get #isStillAlone(): boolean {
-    const { roster, firstDiskIds, hasGrown, options } = this.#replica();
-    const isOnlyFounder = firstDiskIds?.length === 1 && firstDiskIds[0] === this.#own?.diskId;
-    return this.size > 1 && isOnlyFounder && !hasGrown && roster?.nextId === options.id + 1;
+    return this.size > 1 && this.#replica().isStillAlone;
   }
 
-  /** If the others have kept their old data, writes would go to two clusters (G10). */
+  /** If the others have kept their old data, writes would go to two clusters (G13). */
   get refusal(): Words | null {
-    const alarm = this.network.rivalAlarm ?? this.network.twinAlarm;
+    const alarm = this.network.rivalAlarm;
     return alarm !== null && this.#isStillAlone ? alarm : null;
   }
 
-  get holdsCommands(): boolean {
-    return !this.network.hasSearched && this.#isStillAlone;
+  get holdReason(): Words | null {
+    if (this.#replica().roster !== null || !this.#isStillAlone) return null;
+    return this.network.rivalAlarm ?? this.network.doubt;
   }
 
   get unreadyReason(): Words | null {
-    if (this.network.copyReason !== null) return this.network.copyReason;
-    if (this.holdsCommands) return say`it is looking for the other ${REPLICA}s`;
-    if (this.refusal !== null) return this.refusal;
+    const reason = this.network.copyReason ?? this.holdReason ?? this.refusal;
+    if (reason !== null) return reason;
     if (!this.#isNew || this.#own?.goal === "learner") return null;
     return say`a new ${REPLICA} waits for its vote, and until the cluster tolerates as many failures as its size promises: start whatever is down, or remove the members that are gone`;
   }
 
   get alarms(): readonly Words[] {
-    const alarm = this.network.rivalAlarm ?? this.refusal;
+    const alarm = this.network.rivalAlarm ?? (this.network.isDoubtLasting ? this.holdReason : null);
     return alarm === null ? [] : [alarm];
+  }
+
+  /** Returns why the new member is not admitted, if that is known. A second member would end the refusal. */
+  #answerEntrant(entrant: Entrant): string | undefined {
+    const { leader, options } = this.#replica();
+    const obstacle = this.holdReason ?? this.refusal;
+    if (obstacle !== null) return worded(obstacle);
+    if (leader !== options.id) return undefined;
+    void this.#admit(entrant);
+    return this.#refused?.diskId === entrant.diskId ? this.#refused.text : undefined;
   }
 
   /** The new member asks again and again, so nothing is repeated here. */
   async #admit(entrant: Entrant): Promise<void> {
-    const { leader, options, reconciler } = this.#replica();
-    if (this.#isAdmitting || leader !== options.id || this.holdsCommands) return;
-    // A new member cannot tell two clusters with the same id apart, and would end the refusal.
-    const { twinAlarm } = this.network;
-    if (twinAlarm !== null && this.#isStillAlone) {
-      this.#refused = { diskId: entrant.diskId, text: worded(twinAlarm) };
-      return;
-    }
+    const { reconciler } = this.#replica();
+    if (this.#isAdmitting) return;
     this.#isAdmitting = true;
     try {
       const answer = await reconciler!.answer({ kind: "enter", entrant });
@@ -141,7 +146,6 @@ export class AutoMembership implements MembershipPolicy {
   #tick(): void {
     if (!this.#replica().isOpen) return;
     this.network.tick();
-    if (this.#isStillAlone) this.#replica().followPolicy();
     const { reconciler, leader } = this.#replica();
     if (reconciler === null) return;
     const { self, roster, voters, linked } = reconciler.view();

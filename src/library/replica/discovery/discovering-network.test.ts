@@ -2,6 +2,8 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { NodeClock } from "../../node/node-clock.js";
+import { MemoryDisk } from "../../wal/memory-disk.js";
 import type { Reply } from "../../wire/newcomer.js";
 import type { Identity, NetworkHandlers } from "../ports.js";
 import { DiscoveringNetwork } from "./discovering-network.js";
@@ -25,7 +27,7 @@ async function startMoved(replies: Record<string, unknown>) {
     { id: 1, address },
     { id: 2, address: "other:1" },
   ];
-  const options = { cluster: { members: members("new:1") } };
+  const options = { id: 1, cluster: { members: members("new:1") } };
   const network = new DiscoveringNetwork(
     {
       start: async (_, given) => {
@@ -37,9 +39,10 @@ async function startMoved(replies: Record<string, unknown>) {
     },
     () => ({ leader: 0, roster: null, members: () => members("old:1"), options }) as never,
     { token: "t", size: 2 } as never,
-    { lookUp: async () => listed, ask: async (at: string) => replies[at] } as never,
-    { onListening() {}, onSearched() {}, onEntrant: ({ name }) => void entrants.push(name) },
+    { clock: new NodeClock(), lookUp: async () => listed, ask: async (at: string) => replies[at] } as never,
+    { onListening() {}, onFindings() {}, onEntrant: ({ name }) => void entrants.push(name) },
   );
+  await network.open(new MemoryDisk(), assert.fail);
   await network.start(moved, { onInquiry: () => ({ refusal: "unknown" }) } as never);
   await nextTurn();
   return { network, handlers, entrants };

@@ -5,6 +5,8 @@
 import { allKnow, PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { REPLICA, Sentence, say, type Words } from "../../faults/sentence.js";
+import type { Disk } from "../../wal/disk.js";
+import type { RestoredFrom } from "../../wal/identity.js";
 import { tooOldText } from "../../wire/handshake.js";
 import type { Answer, Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
 import type { PeerMessage } from "../../wire/peer-message.js";
@@ -13,10 +15,12 @@ import type { Entrant } from "../members/requests.js";
 import type { Identity, Network, NetworkHandlers } from "../ports.js";
 import { FaultLog } from "../reception.js";
 import type { ReplicaConfig } from "../replica-config.js";
-import { rivalsText, unlistedText } from "./founding.js";
+import { unlistedText } from "./founding.js";
+import { KnownRivals, readRivals } from "./known-rivals.js";
+import { areRivals, doubtAfterRestore, knownRivalsText } from "./second-cluster.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
 import { Survey } from "./survey.js";
-import { type Answered, type Asked, type Asker, infoIn } from "./trust.js";
+import { type Answered, type Asked, type Asker, infoIn, peersIn } from "./trust.js";
 
 /** With a leader, the roster soon has the address of a member that has moved. */
 const TICKS_WITH_LEADER = 10;
@@ -24,24 +28,31 @@ const TICKS_WITH_LEADER = 10;
 const ASKS_AT_ONCE = 3;
 /** DNS often caches an answer for 30 seconds. */
 const DOUBT_TICKS = 70;
-/** A rival is looked for again after `TICKS_WITH_LEADER`, so one that has not been seen for this long is gone. */
-const RIVAL_TICKS = 3 * TICKS_WITH_LEADER;
+/** Members that are started together answer within this time, so until then their silence is worth no alarm. */
+const QUIET_TICKS = 6;
 const MAX_RUNS = 1024;
 
 type Addresses = ReadonlyMap<ReplicaId, string>;
-type Owner = Pick<LocalReplica, "leader" | "roster" | "members"> & { readonly options: ReplicaConfig };
+
+/** What discovery needs to know of its replica. */
+export interface DiscoveringReplica extends Pick<LocalReplica, "leader" | "roster" | "members"> {
+  readonly options: ReplicaConfig;
+  readonly restoredFrom: RestoredFrom | undefined;
+  readonly origin: string | undefined;
+  readonly isStillAlone: boolean;
+}
 
 export interface DiscoveryEvents {
   onListening(): void;
-  /** Every known address has been asked. */
-  onSearched(): void;
+  /** `rivalAlarm` or `doubt` may have changed. */
+  onFindings(): void;
   /** A member without data asks to be admitted. Returns why that was refused last time, if it was. */
   onEntrant(entrant: Entrant): string | undefined;
 }
 
 export class DiscoveringNetwork implements Network {
   readonly #network: Network;
-  readonly #replica: () => Owner;
+  readonly #replica: () => DiscoveringReplica;
   readonly #settings: DiscoverySettings;
   readonly #events: DiscoveryEvents;
   readonly #survey: Survey;
@@ -63,17 +74,18 @@ export class DiscoveringNetwork implements Network {
   #hasLinked = false;
   #isSearching = false;
   #hasEndedRound = false;
+  #isClosed = false;
   #ticks = 0;
-  /** The last process that was found with the same settings, in another cluster. */
-  #rival: { readonly text: Words; readonly seenAtTick: number } | null = null;
-  /** The last process that was found to run another member, with the id of this cluster. */
-  #member: { readonly text: Words; readonly seenAtTick: number } | null = null;
+  /** Set by `open`. */
+  #rivals: KnownRivals | null = null;
+  /** What the last round has left open for a restored member (G13). */
+  #doubt: Words | null = null;
   /** Why this member takes no part; null unless it has found its original running (G11). */
   copyReason: Words | null = null;
 
   constructor(
     network: Network,
-    replica: () => Owner,
+    replica: () => DiscoveringReplica,
     settings: DiscoverySettings,
     ports: DiscoveryPorts,
     events: DiscoveryEvents,
@@ -84,6 +96,11 @@ export class DiscoveringNetwork implements Network {
     this.#events = events;
     this.#survey = new Survey(ports);
     this.#faults = new FaultLog(ports.clock, ({ text }) => ports.report(text));
+  }
+
+  /** Call this before `start`. */
+  async open(disk: Disk, onFailed: (error: Error) => void): Promise<void> {
+    this.#rivals = new KnownRivals(disk, await readRivals(disk), onFailed);
   }
 
   async start(identity: Identity, handlers: NetworkHandlers): Promise<void> {
@@ -130,8 +147,9 @@ export class DiscoveringNetwork implements Network {
       else this.#asks.delete(run);
     }
     this.#ticks += 1;
+    const hasOpenQuestion = this.#isIncomplete || this.#rivals!.all.length > 0;
     const isDue =
-      hasCaller || replica.leader === 0 || (this.#isIncomplete && this.#ticks % TICKS_WITH_LEADER === 0);
+      hasCaller || replica.leader === 0 || (hasOpenQuestion && this.#ticks % TICKS_WITH_LEADER === 0);
     if (isDue && !this.#isSearching) void this.#search();
   }
 
@@ -140,33 +158,35 @@ export class DiscoveringNetwork implements Network {
     return this.#linked.size + 1 < Math.max(this.#replica().members().length, this.#settings.size);
   }
 
-  /** Whether every known address has been asked once, or that has taken too long to wait for. */
-  get hasSearched(): boolean {
-    return this.#hasEndedRound || this.#ticks >= TICKS_WITH_LEADER;
-  }
-
-  /** Not null while this member lacks others, and a process on its list runs another cluster. */
+  /** Not null while this member knows of a process on its list that runs another cluster (G13). */
   get rivalAlarm(): Words | null {
-    const rival = this.#rival;
-    return rival !== null && this.#ticks < rival.seenAtTick + RIVAL_TICKS && this.#isIncomplete
-      ? rival.text
-      : null;
+    const rivals = this.#rivals?.all ?? [];
+    return rivals.length === 0 ? null : knownRivalsText(rivals, this.#own, this.#settings.dataDir);
   }
 
-  /**
-   * Only for a member that has never admitted another. A backup that is restored twice gives the same cluster id, so
-   * any other member with that id belongs to the other restore.
-   */
-  get twinAlarm(): Words | null {
-    const member = this.#member;
-    return member !== null && this.#ticks < member.seenAtTick + RIVAL_TICKS ? member.text : null;
+  /** Why a member that has never had another one cannot tell yet that its cluster is the only one; or null. */
+  get doubt(): Words | null {
+    if (!this.#hasEndedRound) return say`it is looking for the other ${REPLICA}s`;
+    return this.#replica().restoredFrom === undefined ? null : this.#doubt;
+  }
+
+  /** Whether the doubt has lasted long enough to tell the operator. */
+  get isDoubtLasting(): boolean {
+    return this.#hasEndedRound && this.#ticks >= QUIET_TICKS;
+  }
+
+  get #own(): Pick<PeerInfo, "name" | "address"> {
+    const { id: self, cluster } = this.#replica().options;
+    const { name = "", address } = cluster.members.find(({ id }) => id === self)!;
+    return { name, address };
   }
 
   get #info(): PeerInfo {
     const { diskId, clusterId, replica } = this.#identity;
-    const { name = "", address } = this.#replica().options.cluster.members.find(({ id }) => id === replica)!;
     const { token, shards } = this.#settings;
-    return { name, address, diskId, clusterId, token, shards, ...this.#survey.findings };
+    const { leader, origin } = this.#replica();
+    const running = { replica, leader, origin };
+    return { ...this.#own, diskId, clusterId, token, shards, ...this.#survey.findings, running };
   }
 
   /** `usual`: what a member without discovery would answer. */
@@ -192,8 +212,7 @@ export class DiscoveringNetwork implements Network {
     const here = replica.members().filter(({ id }) => this.#linked.has(id));
     const knows = [...new Set([...here.map((member) => member.address), ...info.knows])];
     const running = {
-      replica: identity.replica,
-      leader: replica.leader,
+      ...info.running!,
       refusal,
       linked: [...this.#linked.values()],
       trustsAsker: from !== undefined && this.#trusted.has(from.run),
@@ -249,9 +268,10 @@ export class DiscoveringNetwork implements Network {
         this.#meet(one);
       }
     });
+    const areRivalsForgotten = await this.#rivals!.wasRemoved();
+    if (this.#isClosed) return;
     this.#isSearching = false;
-    this.#hasEndedRound = true;
-    this.#events.onSearched();
+    this.#judgeRound(asked, areRivalsForgotten);
     for (const one of asked) if (one.standing !== "trusted") this.#keepAway(one);
     const isThere = (id: ReplicaId) =>
       this.#linked.has(id) || [...seen].some(({ sender }) => sender?.replica === id);
@@ -263,6 +283,28 @@ export class DiscoveringNetwork implements Network {
     this.#mayBeCopy = false;
     for (const one of asked) if (one.standing === "trusted") this.#meet(one);
     void this.#search();
+  }
+
+  /** A name counts as a rival's until it answers without that cluster's data, and no process with that name has it. */
+  #judgeRound(asked: readonly Asked[], areRivalsForgotten: boolean): void {
+    const own = this.#info;
+    const others = peersIn(asked).filter(({ token, diskId }) => token === own.token && diskId !== own.diskId);
+    const isHarmless = (name: string): boolean => {
+      const namesakes = others.filter((card) => card.name === name);
+      return namesakes.length > 0 && !namesakes.some((card) => this.#isRival(card));
+    };
+    const found = others.filter((card) => this.#isRival(card));
+    this.#rivals!.update(found, ({ name }) => areRivalsForgotten || isHarmless(name));
+    this.#doubt = doubtAfterRestore(asked, own, this.#settings.size);
+    this.#hasEndedRound = true;
+    this.#events.onFindings();
+  }
+
+  #isRival(card: PeerInfo | undefined): card is PeerInfo {
+    const own = this.#info;
+    if (card?.running === undefined || card.token !== own.token || card.diskId === own.diskId) return false;
+    // A cluster that has never had a second member needs no origin to know that this is none of its own.
+    return areRivals(own, card) || (card.running.origin === undefined && this.#replica().isStillAlone);
   }
 
   /** The original's list may not name this machine yet. If that lasts, the two are in different clusters. */
@@ -293,16 +335,20 @@ export class DiscoveringNetwork implements Network {
     const own = this.#identity;
     if (sender === undefined || sender.run === own.run || this.copyReason !== null) return;
     const { replica, run } = sender;
-    if (sender.clusterId !== own.clusterId || (replica === own.replica && sender.diskId !== own.diskId)) {
-      if (info?.token === this.#settings.token) {
-        this.#rival = { text: rivalsText(this.#info, info), seenAtTick: this.#ticks };
-        this.#faults.tell(0, this.#rival.text);
-      }
+    if (this.#isRival(info) && this.#rivals!.all.every(({ name }) => name !== info.name)) {
+      this.#rivals!.update([info]);
+      this.#events.onFindings();
+    }
+    const hasOwnId = replica === own.replica && sender.diskId !== own.diskId;
+    if (
+      sender.clusterId !== own.clusterId ||
+      hasOwnId ||
+      (info !== undefined && areRivals(this.#info, info))
+    ) {
+      this.#trusted.delete(run);
       this.#slowDown(run);
       return;
     }
-    if (replica !== own.replica && info !== undefined)
-      this.#member = { text: rivalsText(this.#info, info), seenAtTick: this.#ticks };
     // A member that has no link to the original just now would take the copy for it.
     if (this.#mayBeCopy && replica !== own.replica) return;
     // After a restart, the old link ends soon.
@@ -368,8 +414,9 @@ export class DiscoveringNetwork implements Network {
     this.#network.setPeers(new Map(this.copyReason === null ? [...others, ...this.#found] : []));
   }
 
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    this.#isClosed = true;
     this.#survey.stop();
-    return this.#network.close();
+    await Promise.all([this.#network.close(), this.#rivals?.idle()]);
   }
 }

@@ -1,12 +1,14 @@
 // A start begins again when the disk was too full for a pledge.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { NodeClock } from "../../node/node-clock.js";
 import type { Directory } from "../startup/decide.js";
 import { DiscoveryClient } from "./discovery-client.js";
 
 test("a second attempt to start asks the others again", async () => {
   const asked: string[] = [];
   const ports = {
+    clock: new NodeClock(),
     ownAddress: async () => "a:1",
     listen: async () => async () => {},
     lookUp: async () => ["b:1"],

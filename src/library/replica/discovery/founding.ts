@@ -9,13 +9,14 @@ import {
   genesisIdOf,
   makeGenesis,
 } from "../../../paxos/cluster/genesis.js";
-import { fault, REPLICA, Sentence, say, type Words } from "../../faults/sentence.js";
+import { REPLICA, Sentence, say, type Words } from "../../faults/sentence.js";
 import { skippedReleaseText } from "../../wire/handshake.js";
 import type { Assignment, PeerInfo, Pledge } from "../../wire/newcomer.js";
 import { plainToken, shardsDifference } from "../../wire/shard-option.js";
 import { newestAssignment } from "../startup/asking.js";
+import { areRivals, rivalsText, silentIn } from "./second-cluster.js";
 import type { DiscoverySettings } from "./settings.js";
-import { type Asked, type Asker, infoIn, peersIn } from "./trust.js";
+import { type Asked, type Asker, infoIn, named, peersIn } from "./trust.js";
 
 export type Step =
   | { readonly kind: "assigned" | "pledge"; readonly assignment: Assignment }
@@ -109,30 +110,27 @@ function shardsObstacle(own: PeerInfo, all: readonly PeerInfo[]): string | null 
 function entering(running: readonly PeerInfo[]): Step {
   const clusterId = running[0]!.clusterId!;
   for (const card of running) {
-    const rival = running.find((other) => other !== card && areRivals(card, other));
-    if (rival !== undefined) return wait(rivalsText(card, rival));
+    const rival = running.find(
+      (other) => other !== card && (areRivals(card, other) || isCopyOf(card, other)),
+    );
+    if (rival !== undefined) return wait(rivalsText([card], rival));
   }
   const leader = running.find((card) => card.running!.leader === card.running!.replica);
   const cluster = `cluster ${clusterId}, of ${named(running)},`;
   let reason: Words = say`${cluster} has no leader that could admit this ${REPLICA}: start its other ${REPLICA}s. ${MAJORITY_LOST}`;
+  // A restored member says why it does not lead yet (G13).
+  const holder = running.find((card) => card.running!.refusal !== undefined);
   if (leader !== undefined)
     reason = `waiting to be admitted: ${leader.running!.refusal ?? "the leader was asked"}`;
+  else if (holder !== undefined)
+    reason = `waiting for ${named([holder])}, which says: ${holder.running!.refusal}`;
   else if (running.some((card) => card.running!.leader !== 0))
     reason = say`${cluster} has a leader that does not answer: check the network, and that all ${REPLICA}s use discovery`;
   return { kind: "wait", reason, enters: clusterId };
 }
 
-/** Whether two processes run in different clusters. Copies, and those restored from one file, have the same id. */
-function areRivals(a: PeerInfo, b: PeerInfo): boolean {
-  return a.clusterId !== b.clusterId || a.running?.replica === b.running?.replica;
-}
-
-export function rivalsText(a: PeerInfo, b: PeerInfo): Words {
-  return fault(
-    "WRONG_DIRECTORY",
-    `${named([a])} and ${named([b])} have the same settings, but belong to different clusters: keep the cluster with `,
-    say`the right data, and start the ${REPLICA}s of the other with empty data directories`,
-  );
+function isCopyOf(a: PeerInfo, b: PeerInfo): boolean {
+  return a.diskId === b.diskId;
 }
 
 export function unlistedText(peers: readonly PeerInfo[]): Words {
@@ -168,10 +166,7 @@ function clusterSign({ own, asked }: View, others: readonly PeerInfo[]): Words |
 
 /** Whoever is listed and does not answer may be the last one with the data of a cluster. */
 function silenceIn(asked: readonly Asked[]): Words | null {
-  const silent = asked.flatMap(({ address, isListed, reply }) => {
-    if (!isListed || "card" in reply || "place" in reply) return [];
-    return [`${address} (${"silence" in reply ? reply.silence : reply.refusal})`];
-  });
+  const silent = silentIn(asked);
   if (silent.length === 0) return null;
   return new Sentence([
     `waiting for an answer from ${silent.join(", ")}: a new cluster is formed only when every listed address has `,
@@ -265,10 +260,6 @@ export function planOf({ size, quorum, witness }: DiscoverySettings): string {
 
 function byName(a: PeerInfo, b: PeerInfo): number {
   return a.name < b.name ? -1 : Number(a.name > b.name);
-}
-
-function named(members: readonly { readonly name: string; readonly address: string }[]): string {
-  return members.map(({ name, address }) => `${name} (${address})`).join(", ");
 }
 
 function wait(...words: readonly Words[]): Step {

@@ -4,7 +4,7 @@ import type { QuorumRule } from "../../../paxos/terms/quorum-sizes.js";
 import type { Words } from "../../faults/sentence.js";
 import type { Answer, Inquiry } from "../../wire/newcomer.js";
 import type { Clock } from "../ports.js";
-import type { Ask } from "../startup/asking.js";
+import type { Ask } from "../startup/paced-asking.js";
 
 export interface DiscoverySettings {
   readonly token: string;
@@ -20,6 +20,8 @@ export interface DiscoverySettings {
   /** Undefined: the one in the data directory, or else `hostName`. */
   readonly name: string | undefined;
   readonly hostName: string;
+  /** For messages. Empty if the program has storage of its own. */
+  readonly dataDir: string;
   readonly peerUrls: readonly string[] | undefined;
 }
 

@@ -2,6 +2,7 @@
 // mentioned. So members also meet if DNS gives each of them another part of the truth.
 import { newCancelController } from "../../../base/cancel.js";
 import type { Inquiry, PeerInfo, Search } from "../../wire/newcomer.js";
+import { paced } from "../startup/paced-asking.js";
 import type { DiscoveryPorts } from "./settings.js";
 import { type Answered, type Asked, type Asker, infoIn, judge, peersIn } from "./trust.js";
 
@@ -15,8 +16,8 @@ export class Survey {
   #last: readonly Asked[] = [];
   readonly #stopping = newCancelController();
 
-  constructor(ports: Pick<DiscoveryPorts, "lookUp" | "ask">) {
-    this.#ports = ports;
+  constructor(ports: Pick<DiscoveryPorts, "clock" | "lookUp" | "ask">) {
+    this.#ports = { lookUp: () => ports.lookUp(), ask: paced(ports.clock, ports.ask) };
   }
 
   /** For those who ask. Only addresses that have answered are passed on, so dead ones are forgotten. */

@@ -70,6 +70,10 @@ export function peersIn(asked: readonly Asked[]): PeerInfo[] {
   return [...peers.values()];
 }
 
+export function named(members: readonly { readonly name: string; readonly address: string }[]): string {
+  return members.map(({ name, address }) => `${name} (${address})`).join(", ");
+}
+
 function areSame(a: readonly string[], b: readonly string[]): boolean {
   return a.every((address) => b.includes(address)) && b.every((address) => a.includes(address));
 }

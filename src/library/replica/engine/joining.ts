@@ -1,5 +1,6 @@
 // The second phase of a replica: it meets the other members of its cluster. The first start of a cluster ends when all
-// have met (G1); after that it is over as soon as it has begun. A replica whose disk the others do not know stays here.
+// have met (G1); after that it is over as soon as it has begun. A replica whose disk the others do not know stays here,
+// and so does a restored one until discovery has ruled out another cluster (G13). So it cannot lead, write or admit.
 
 import { oldestVersionFor } from "../../../base/protocol-versions.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
@@ -25,6 +26,8 @@ export class Joining<C, R, Q, A> implements Phase<C> {
   readonly peers: Peers;
   #isStopped = false;
   #onFormed: () => void = () => {};
+  /** The cluster is formed, but the policy keeps this replica from taking part. */
+  #isHeld = false;
   /** The version of the data directory is being raised. */
   #isRaising = false;
   /** Settles when the file that says so is written; undefined unless this replica was ousted. */
@@ -72,9 +75,38 @@ export class Joining<C, R, Q, A> implements Phase<C> {
 
   /** Joins the network. Rejects if the address cannot be used. Calls `onFormed` when the cluster is formed. */
   async join(onFormed: () => void): Promise<void> {
+    const { options, events } = this.context;
     this.#onFormed = onFormed;
+    if (options.policy !== undefined)
+      await options.policy.open(this.opened.disk, (error) => events.onBroken(error));
+    if (this.#isStopped) return;
     this.peers.begin();
-    await this.context.options.network.start(this.opened.identity, this.peers);
+    await options.network.start(this.opened.identity, this.peers);
+  }
+
+  /** Call this when the `holdReason` of the policy may have changed. */
+  followPolicy(): void {
+    if (this.#isHeld && !this.#isStopped) this.#complete();
+  }
+
+  /** Whether this replica has founded its cluster alone, and that has never had a second member. */
+  get isStillAlone(): boolean {
+    const { id, cluster } = this.context.options;
+    const founders = (this.opened.bootstrap.genesis ?? cluster).members;
+    // Both outlast the roster, if a damaged state is being rebuilt.
+    const knowsOthers = cluster.members.length > 1 || this.peers.hasGrown;
+    return (
+      founders.length === 1 &&
+      !knowsOthers &&
+      (this.roster?.nextId ?? id + 1) === id + 1 &&
+      founders[0]!.id === id
+    );
+  }
+
+  get #holdReason(): string | null {
+    const { policy, wording } = this.context.options;
+    const reason = policy?.holdReason ?? null;
+    return reason && worded(reason, wording);
   }
 
   /**
@@ -83,6 +115,8 @@ export class Joining<C, R, Q, A> implements Phase<C> {
    */
   #complete(): void {
     const { opened, peers, context } = this;
+    this.#isHeld = this.#holdReason !== null;
+    if (this.#isHeld) return;
     if (opened.version() > 0) {
       this.#onFormed();
       return;
@@ -153,7 +187,7 @@ export class Joining<C, R, Q, A> implements Phase<C> {
 
   get unsoundReason(): string | null {
     const { reason } = this.lostData;
-    return reason && worded(reason, this.context.options.wording);
+    return reason === null ? this.#holdReason : worded(reason, this.context.options.wording);
   }
 
   refusal(command: C): Error | null {
@@ -162,7 +196,8 @@ export class Joining<C, R, Q, A> implements Phase<C> {
   }
 
   explain(): string {
-    return this.peers.explain(0);
+    const reason = this.#holdReason;
+    return reason === null ? this.peers.explain(0) : `: ${reason}`;
   }
 
   status(): PhaseStatus {
@@ -178,6 +213,7 @@ export class Joining<C, R, Q, A> implements Phase<C> {
     ];
     return {
       ...status,
+      isFenced: Boolean(this.context.options.policy?.refusal),
       appliedUpTo,
       clusterId: opened.identity.clusterId,
       connected: peers.linked,

@@ -546,11 +546,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return forks.exist && (this.leader === 0 || forks.has(this.leader)) ? forks.alarm : null;
   }
 
-  get hasGrown(): boolean {
-    return this.#joined.peers.hasGrown;
-  }
-
-  /** Call this when the `refusal` or `holdsCommands` of the policy may have changed. */
+  /** Call this when the `refusal` of the policy may have changed. */
   followPolicy(): void {
     const { fenceReason } = this;
     if (fenceReason !== null) this.#refuseAll(fenceReason);
@@ -749,7 +745,6 @@ export class Running<C, R, Q, A> implements Phase<C> {
    * until no other disk can take its id.
    */
   get #mayPropose(): boolean {
-    if (this.#joined.context.options.policy?.holdsCommands === true) return false;
     if (!this.upgrade.isOpen) return false;
     if (this.#isBound) return true;
     const { id } = this.#joined.context.options;

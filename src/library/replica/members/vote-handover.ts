@@ -6,6 +6,7 @@ import type { Member } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId } from "../../../paxos/terms/ballot.js";
 import { membershipAfter, spareVoters } from "../../../paxos/terms/membership.js";
 import type { Words } from "../../faults/sentence.js";
+import type { Disk } from "../../wal/disk.js";
 import { type GoalsView, isConnected, type SizeRule } from "./goals.js";
 
 /** Changes the members in place of an operator. */
@@ -14,11 +15,13 @@ export interface MembershipPolicy extends SizeRule {
   readonly unreadyReason: Words | null;
   /** Why it must answer no call; null if it may. */
   readonly refusal: Words | null;
-  /** Whether commands have to wait, because a reason to refuse them may be about to be found. */
-  readonly holdsCommands: boolean;
+  /** Why it must not begin to take part, although its cluster is formed; null if it may, or has begun (G13). */
+  readonly holdReason: Words | null;
   readonly alarms: readonly Words[];
   /** Whether another member may be able to take over the vote of this one. */
   readonly hasSpare: boolean;
+  /** Reads what it has stored in the data directory. `onFailed` gets a later error of the disk. */
+  open(disk: Disk, onFailed: (error: Error) => void): Promise<void>;
   /** Before an orderly stop. Resolves when the others can do without its vote, or after a few seconds. */
   resign(): Promise<void>;
   stop(): void;

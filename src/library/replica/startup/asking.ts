@@ -6,6 +6,7 @@ import { sleep } from "../../../base/wait.js";
 import { advice, REPLICA, say } from "../../faults/sentence.js";
 import type { Assignment, Inquiry, Reply } from "../../wire/newcomer.js";
 import type { Directory, Replies, StartSettings } from "./decide.js";
+import { type Ask, paced } from "./paced-asking.js";
 
 /** A member that was just added may not be known to all others yet. */
 const JOIN_TIMEOUT_MS = 5000;
@@ -13,9 +14,6 @@ const AGAIN_MS = 200;
 /** After `LONG_MS`, it probably waits for an operator. */
 const SLOWLY_MS = 1000;
 const LONG_MS = 30_000;
-
-/** Asks the member at `address`. The signal ends the waiting. */
-export type Ask = (address: string, inquiry: Inquiry, signal: PlatformSignal) => Promise<Reply>;
 
 /** How a replica starts whose options do not have its final id. */
 export interface StartMode {
@@ -46,13 +44,16 @@ export function askingAt(
   members: readonly string[],
   inquiry: Inquiry,
   clock: Timers,
-  ask: Ask,
+  askOnce: Ask,
 ): StartMode["round"] {
+  const ask = paced(clock, askOnce);
   return async ({ identity }, waitedMs, signal) => {
     const end = clock.now() - waitedMs + JOIN_TIMEOUT_MS;
     const own = { ...inquiry, diskId: identity?.diskId };
     const replies = await Promise.all(members.map((member) => ask(member, own, signal)));
-    return summaryOf(members, replies, clock.now() > end);
+    const isOneSlow =
+      replies.every((reply) => "silence" in reply) && replies.some(({ isPending }) => isPending);
+    return summaryOf(members, replies, clock.now() > end && !isOneSlow);
   };
 }
 

@@ -17,7 +17,7 @@ export interface Surroundings {
   readonly incarnation: number;
   /** Including this one, once it has an id. */
   readonly nodes: ReadonlyMap<NodeId, ConnectedNode>;
-  /** Why this node must answer no call, such as after a restore beside its old cluster (G10). */
+  /** Why this node must answer no call, such as after a restore beside its old cluster (G13). */
   readonly refusal?: string | undefined;
 }
 

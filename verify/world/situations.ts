@@ -1,0 +1,24 @@
+// What the trials of the shared world add to the situations that a product's campaign must reach.
+
+export const LASTING_FAULTS = [
+  "a minority stays in a restart loop",
+  "a minority's disks stay full",
+  "a minority's links stay thin",
+  "a minority's clocks stay wrong",
+  "a minority stays short of CPU",
+] as const;
+
+export type LastingFault = (typeof LASTING_FAULTS)[number];
+
+export const RESTORE_SITUATIONS = [
+  "a restored copy starts while a machine with newer data is down",
+  "a restored copy starts while DNS lacks a machine with newer data",
+  "a restored copy has the id of the running cluster",
+  "two clusters that have met keep their alarms",
+  "a restored copy restarts beside new machines, and remembers its rivals",
+  "the operator keeps the cluster with the newer data",
+  "the operator keeps the restored copy",
+  "the operator makes a restored copy forget its rivals",
+] as const;
+
+export type RestoreSituation = (typeof RESTORE_SITUATIONS)[number];
