@@ -191,6 +191,7 @@ test("a replica that restores the backup of its running cluster again serves not
 
   const survivor = start(2);
   const rivals = /have the same settings, but belong to different clusters/;
+  await until(() => rivals.test(again.status().alarms.join()));
   await assert.rejects(again.commands.add(1), rivals);
   await assert.rejects(again.queries.total(), rivals);
   start(1, "empty");
@@ -203,6 +204,7 @@ test("a replica that restores the backup of its running cluster again serves not
   await Promise.all([survivor.close(), again.close()]);
   open("new", { discover: { hosts, size: 3 }, address: hosts[2], name: "new" });
   const restarted = start(0, "again");
+  await restarted.started();
   await assert.rejects(restarted.ready({ signal: AbortSignal.timeout(1500) }), rivals);
   const [, dataDir] = /synod forget-rivals (\S+)$/.exec(restarted.status().alarms[0]!)!;
   assert.match((await run(process.execPath, [PROGRAM, "forget-rivals", dataDir!])).stdout, /^Forgot n2 /);

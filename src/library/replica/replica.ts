@@ -832,7 +832,7 @@ export class Replica<C, R, Q, A> {
   /** Throws if it takes no calls. */
   checkOpen(): void {
     if (!this.isOpen) throw this.#closed();
-    // A replica that was fenced has taken part before, so it is running as soon as its directory is open.
+    // Its reasons are stored in its directory, so they count as soon as that is open.
     const { fenceReason } = this;
     if (fenceReason !== null) throw new Unavailable(fenceReason);
   }

@@ -97,8 +97,8 @@ export type Sender = Pick<Hello, "clusterId" | "replica" | "diskId" | "run" | "k
 export interface Silence {
   /** Why there was no answer, such as an error code. */
   readonly silence: string;
-  /** The other side has accepted the connection, and may still answer. */
-  readonly isPending?: boolean;
+  /** The other side seems to be there, and may still answer. */
+  readonly isSlow?: boolean;
 }
 
 /** `sender`: a replica of any release says hello first. */

@@ -7,10 +7,11 @@ import type { PortHandlers } from "../../replica/discovery/settings.js";
 import { FRAME_KINDS, FrameParser, MAX_HELLO_FRAME_BYTES } from "../../wire/frame.js";
 import { decodeHello, encodeRefusal } from "../../wire/handshake.js";
 import { decodeInquiry, encodeAnswer } from "../../wire/newcomer.js";
+import { HANDSHAKE_MS, SLOW_HANDSHAKE_FACTOR } from "./handshake-times.js";
 import { listenAt } from "./listen.js";
 import { SecureLinks } from "./secure-links.js";
 
-const CONNECTION_MS = 5000;
+const CONNECTION_MS = SLOW_HANDSHAKE_FACTOR * HANDSHAKE_MS;
 const MAX_CONNECTIONS = 256;
 
 /** Resolves with the function that closes it. Rejects with a `ListenError` or a `CertificateError`. */

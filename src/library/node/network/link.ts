@@ -53,6 +53,8 @@ export interface LinkOptions {
   readonly dialled: ReplicaId;
   readonly queueBytes: number;
   readonly handshakeMs: number;
+  /** How much longer the handshake may take once the socket is connected. */
+  readonly graceMs: number;
   readonly events: LinkEvents;
 }
 
@@ -72,7 +74,9 @@ export class Link {
   readonly #events: LinkEvents;
   readonly #parser = new FrameParser(MAX_HELLO_FRAME_BYTES);
   readonly #queueBytes: number;
-  readonly #handshakeTimer: Timer;
+  /** The socket was connected, but the other side has not finished the handshake in time. */
+  wasTooSlow = false;
+  #handshakeTimer: Timer;
   #queue: Uint8Array[] = [];
   /** Bytes of `#queue[0]` that were already written to the socket. */
   #offset = 0;
@@ -90,12 +94,19 @@ export class Link {
   #dropped = false;
   #lastFrameQueued = false;
 
-  constructor({ socket, dialled, queueBytes, handshakeMs, events }: LinkOptions) {
+  constructor({ socket, dialled, queueBytes, handshakeMs, graceMs, events }: LinkOptions) {
     this.dialled = dialled;
     this.#socket = socket;
     this.#events = events;
     this.#queueBytes = queueBytes;
-    this.#handshakeTimer = setTimeout(() => this.fail("ETIMEDOUT"), handshakeMs);
+    const giveUp = (): void => {
+      this.wasTooSlow = !socket.connecting;
+      this.fail("ETIMEDOUT");
+    };
+    this.#handshakeTimer = setTimeout(() => {
+      if (socket.connecting || graceMs === 0) giveUp();
+      else this.#handshakeTimer = setTimeout(giveUp, graceMs);
+    }, handshakeMs);
     this.#listen();
   }
 

@@ -28,7 +28,7 @@ export interface TcpNetworkOptions {
   readonly queueBytes?: number;
   /** How long reconnecting may take before `onLinkDown` is called. Default: 30 ms (F31). */
   readonly reconnectMs?: number;
-  /** Default: 5 s. */
+  /** Default: 5 s. A process that may be slow gets longer. */
   readonly handshakeMs?: number;
   /** A link is closed if nothing could be written for this long. Default: 10 s. */
   readonly stallMs?: number;

@@ -31,6 +31,8 @@ export class Peer {
   readonly presence: Presence;
   /** The current link, if any. */
   link: Link | null = null;
+  /** Whether a handshake has timed out since the last link, so that the next ones get longer (G14). */
+  isSlow = false;
   readonly #host: PeerHost;
   readonly #decides: boolean;
   /** Our own attempt to connect, until it has become the link or failed. */
@@ -175,6 +177,7 @@ export class Peer {
   /** `link`, which was the link of this peer or an attempt to connect to it, has closed. */
   onClosed(link: Link): void {
     const wasLink = this.link === link;
+    this.isSlow = !wasLink && (this.isSlow || link.wasTooSlow);
     this.#forget(link);
     if (this.#stopped) return;
     if (wasLink) this.#onLost(link);

@@ -1,5 +1,7 @@
 // How a TcpNetwork handles strangers, damage, copied directories, and peers that do not read or answer.
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { afterEach, describe, test } from "node:test";
 import type { RawPeer } from "../../../../test/support/raw-peer.js";
 import { TcpLab } from "../../../../test/support/tcp-lab.js";
@@ -136,6 +138,19 @@ describe("invalid bytes are counted and reported and close the connection, but t
     await lab.startOne();
     const peer = lab.raw();
     await lab.until("it is closed", () => peer.isClosed);
+  });
+
+  test("a peer that is too slow for one handshake gets longer for the next", async (t) => {
+    lab = await TcpLab.open({ handshakeMs: 100 });
+    const slow = createServer((socket) => {
+      socket.on("error", () => socket.destroy()).resume();
+      setTimeout(() => socket.write(encodeHello({ ...identityOf(2), to: 0 })), 200);
+    });
+    await once(slow.listen(0, "127.0.0.1"), "listening");
+    t.after(() => slow.close());
+    const one = await lab.startOne();
+    one.network.setPeers(new Map([[2, `127.0.0.1:${(slow.address() as AddressInfo).port}`]]));
+    await lab.until("they are connected", () => one.count("up 2") > 0);
   });
 
   test("the number of connections from strangers is limited", async () => {

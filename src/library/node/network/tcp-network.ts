@@ -18,6 +18,7 @@ import type { PeerMessage } from "../../wire/peer-message.js";
 import { NodeClock } from "../node-clock.js";
 import { AddressBook } from "./address-book.js";
 import { BulkLinks } from "./bulk-links.js";
+import { HANDSHAKE_MS, SLOW_HANDSHAKE_FACTOR } from "./handshake-times.js";
 import { Link, type LinkEvents } from "./link.js";
 import { listenAt } from "./listen.js";
 import type { TcpNetworkOptions } from "./network-options.js";
@@ -35,7 +36,6 @@ const LOOKS_BEFORE_PING = 2;
 /** A link in use is pinged once per this many checks, to measure its round-trip time. */
 const LOOKS_BETWEEN_PINGS = 10;
 const SOCKET_OPTIONS = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 10_000 };
-const HANDSHAKE_MS = 5000;
 /** Connection errors that are probably temporary. Any other one means that the address is wrong. */
 const PASSING_CODES = new Set([
   "",
@@ -164,7 +164,7 @@ export class TcpNetwork implements Network {
     if (tls === undefined) return null;
     return SecureLinks.open({
       tls: await tls,
-      handshakeMs,
+      handshakeMs: SLOW_HANDSHAKE_FACTOR * handshakeMs,
       tell: (text) => this.#reception.faults.tell(0, text),
       onConnection: (socket, fault) => this.#greet(this.#open(socket, 0), fault),
     });
@@ -255,7 +255,9 @@ export class TcpNetwork implements Network {
 
   #open(socket: Socket, dialled: ReplicaId): Link {
     const { queueBytes = 32 * 1024 * 1024, handshakeMs = HANDSHAKE_MS } = this.#options;
-    const link = new Link({ socket, dialled, queueBytes, handshakeMs, events: this.#events });
+    const mayBeSlow = dialled === 0 || this.#peers.get(dialled)?.isSlow === true;
+    const graceMs = mayBeSlow ? (SLOW_HANDSHAKE_FACTOR - 1) * handshakeMs : 0;
+    const link = new Link({ socket, dialled, queueBytes, handshakeMs, graceMs, events: this.#events });
     this.#links.add(link);
     return link;
   }

@@ -17,7 +17,7 @@ import { FaultLog } from "../reception.js";
 import type { ReplicaConfig } from "../replica-config.js";
 import { unlistedText } from "./founding.js";
 import { KnownRivals, readRivals } from "./known-rivals.js";
-import { areRivals, doubtAfterRestore, knownRivalsText } from "./second-cluster.js";
+import { areRivals, doubtAfterRestore, knownRivalsText, sharesList } from "./second-cluster.js";
 import type { DiscoveryPorts, DiscoverySettings } from "./settings.js";
 import { Survey } from "./survey.js";
 import { type Answered, type Asked, type Asker, infoIn, peersIn } from "./trust.js";
@@ -28,7 +28,7 @@ const TICKS_WITH_LEADER = 10;
 const ASKS_AT_ONCE = 3;
 /** DNS often caches an answer for 30 seconds. */
 const DOUBT_TICKS = 70;
-/** Members that are started together answer within this time, so until then their silence is worth no alarm. */
+/** Members that are started together answer within this time, so until then their silence does not justify an alarm. */
 const QUIET_TICKS = 6;
 const MAX_RUNS = 1024;
 
@@ -285,13 +285,13 @@ export class DiscoveringNetwork implements Network {
     void this.#search();
   }
 
-  /** A name counts as a rival's until it answers without that cluster's data, and no process with that name has it. */
+  /** An entry ends when its name has answered, and no process with that name runs in another cluster. */
   #judgeRound(asked: readonly Asked[], areRivalsForgotten: boolean): void {
     const own = this.#info;
     const others = peersIn(asked).filter(({ token, diskId }) => token === own.token && diskId !== own.diskId);
     const isHarmless = (name: string): boolean => {
       const namesakes = others.filter((card) => card.name === name);
-      return namesakes.length > 0 && !namesakes.some((card) => this.#isRival(card));
+      return namesakes.length > 0 && !namesakes.some((card) => this.#runsElsewhere(card));
     };
     const found = others.filter((card) => this.#isRival(card));
     this.#rivals!.update(found, ({ name }) => areRivalsForgotten || isHarmless(name));
@@ -301,9 +301,13 @@ export class DiscoveringNetwork implements Network {
   }
 
   #isRival(card: PeerInfo | undefined): card is PeerInfo {
+    return card !== undefined && this.#runsElsewhere(card) && sharesList(this.#info, card);
+  }
+
+  #runsElsewhere(card: PeerInfo): boolean {
     const own = this.#info;
-    if (card?.running === undefined || card.token !== own.token || card.diskId === own.diskId) return false;
-    // A cluster that has never had a second member needs no origin to know that this is none of its own.
+    if (card.running === undefined || card.token !== own.token || card.diskId === own.diskId) return false;
+    // A cluster that has never had a second member needs no origin to know that this is not one of its members.
     return areRivals(own, card) || (card.running.origin === undefined && this.#replica().isStillAlone);
   }
 

@@ -14,6 +14,15 @@ export function areRivals(a: PeerInfo, b: PeerInfo): boolean {
   return a.clusterId !== b.clusterId || haveOtherFounders || shareOneId;
 }
 
+/** One stale DNS answer can put another site's process on the list. Its own list then has nothing else in common. */
+export function sharesList(own: PeerInfo, other: PeerInfo): boolean {
+  const { listed: ours = [] } = own;
+  const { listed: theirs = [own.address] } = other;
+  const isShared = (address: string): boolean => address === own.address || ours.includes(address);
+  const isOnlySeed = ours.length === 1 && theirs.length === 1;
+  return theirs.some((address) => isShared(address) && (address !== other.address || isOnlySeed));
+}
+
 export function rivalsText(rivals: readonly KnownRival[], other: KnownRival): Words {
   return fault(
     "WRONG_DIRECTORY",
@@ -50,9 +59,9 @@ export function doubtAfterRestore(asked: readonly Asked[], own: PeerInfo, size: 
   const running = [...listed, ...peersIn(asked)].find((card) => isPeer(card) && card.running !== undefined);
   const answered = 1 + peersIn(asked).filter(isPeer).length;
   const silent = silentIn(asked);
+  if (running !== undefined) return rivalsText([running], own);
   let doubt: Words;
-  if (running !== undefined) doubt = `${named([running])} runs with data of its own`;
-  else if (silent.length > 0) doubt = `there is no answer from ${silent.join(", ")}`;
+  if (silent.length > 0) doubt = `there is no answer from ${silent.join(", ")}`;
   else if (answered < size)
     doubt = say`only ${answered} of ${size} ${REPLICA}s have answered, including this one`;
   else return null;

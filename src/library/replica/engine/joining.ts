@@ -213,7 +213,6 @@ export class Joining<C, R, Q, A> implements Phase<C> {
     ];
     return {
       ...status,
-      isFenced: Boolean(this.context.options.policy?.refusal),
       appliedUpTo,
       clusterId: opened.identity.clusterId,
       connected: peers.linked,

@@ -10,6 +10,8 @@ import { type Ask, paced } from "./paced-asking.js";
 
 /** A member that was just added may not be known to all others yet. */
 const JOIN_TIMEOUT_MS = 5000;
+/** For when no member has answered, but one has accepted the connection. */
+const SLOW_JOIN_TIMEOUT_MS = 30_000;
 const AGAIN_MS = 200;
 /** After `LONG_MS`, it probably waits for an operator. */
 const SLOWLY_MS = 1000;
@@ -48,12 +50,15 @@ export function askingAt(
 ): StartMode["round"] {
   const ask = paced(clock, askOnce);
   return async ({ identity }, waitedMs, signal) => {
-    const end = clock.now() - waitedMs + JOIN_TIMEOUT_MS;
+    const begun = clock.now() - waitedMs;
     const own = { ...inquiry, diskId: identity?.diskId };
     const replies = await Promise.all(members.map((member) => ask(member, own, signal)));
-    const isOneSlow =
-      replies.every((reply) => "silence" in reply) && replies.some(({ isPending }) => isPending);
-    return summaryOf(members, replies, clock.now() > end && !isOneSlow);
+    const isOneSlow = replies.every((reply) => "silence" in reply) && replies.some(({ isSlow }) => isSlow);
+    return summaryOf(
+      members,
+      replies,
+      clock.now() > begun + (isOneSlow ? SLOW_JOIN_TIMEOUT_MS : JOIN_TIMEOUT_MS),
+    );
   };
 }
 

@@ -9,7 +9,7 @@ import { type Ask, PATIENCE_MS, paced } from "./paced-asking.js";
 const INQUIRY = { address: "new:1" };
 const ANSWER = { refusal: "it has answered" };
 
-/** Each member is called after the milliseconds that it takes to answer. */
+/** Each member is named after the milliseconds that it takes to answer. */
 function members(answer: Reply = ANSWER) {
   const time = new PassingTime();
   const open = new Set<object>();
@@ -64,6 +64,6 @@ test("a replica that joins waits for a slow member, and gives up on a frozen one
       if (kind !== "wait") return kind;
     }
   };
-  assert.equal(await outcomeWith("9000"), "assigned");
+  assert.equal(await outcomeWith("15000"), "assigned");
   assert.equal(await outcomeWith("frozen"), "unanswered");
 });

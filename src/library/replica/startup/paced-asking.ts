@@ -12,7 +12,7 @@ export type Ask = (address: string, inquiry: Inquiry, signal: PlatformSignal) =>
 export const PATIENCE_MS = 2000;
 const FIRST_TIMEOUT_MS = 10_000;
 const MAX_TIMEOUT_MS = 80_000;
-/** An address that nobody has asked for this long starts afresh, so a late answer is never very old. */
+/** An address that nobody has asked for this long starts afresh, without its late answer. */
 const FORGET_AFTER_MS = 10_000;
 
 /** All calls of the result must have the same signal, because they share inquiries. */
@@ -69,8 +69,10 @@ class Line {
       this.#ended = Promise.allSettled([this.#next]);
     }
     const reply = this.#late ?? (await inTime(clock, PATIENCE_MS, this.#next)) ?? this.#late;
-    const isConnected = this.#sentAt !== null && clock.now() - this.#sentAt > 1.5 * PATIENCE_MS;
-    return reply ?? { silence: "ETIMEDOUT", ...(isConnected && { isPending: true }) };
+    // An inquiry that gets no connection ends before that.
+    const hasLasted = this.#sentAt !== null && clock.now() - this.#sentAt > 1.5 * PATIENCE_MS;
+    const isSlow = hasLasted || this.#timeoutMs > FIRST_TIMEOUT_MS;
+    return reply ?? { silence: "ETIMEDOUT", ...(isSlow && { isSlow }) };
   }
 
   async #inquire(calledAt: number, signal: PlatformSignal): Promise<Reply> {

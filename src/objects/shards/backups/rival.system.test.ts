@@ -1,13 +1,13 @@
 // A backup of shards that is restored on one node, while the nodes of the old cluster run on the same list.
 import assert from "node:assert/strict";
-import { writeFile } from "node:fs/promises";
+import { rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { until } from "../../../../test/support/until.js";
 import { cart, clusterOf } from "../../objects-for-tests.js";
 import { Copy } from "../host/copy.js";
 
-test("the restored node is not ready, starts no copy, and answers no call", async (t) => {
+test("the restored node is not ready, starts no copy, and answers no call until the other is emptied", async (t) => {
   const { folder, members, start } = await clusterOf(t, [1, 2]);
   const secret = "the secret of this year";
   const alone = (id: number) => ({
@@ -22,8 +22,8 @@ test("the restored node is not ready, starts no copy, and answers no call", asyn
   const restore = join(folder, "backup");
   await writeFile(restore, (await original.snapshot()).pieces);
   const restoring = start({ cart }, { ...alone(2), restore });
-  await restoring.ready();
-  await Promise.all([original.close(), restoring.close()]);
+  await restoring.started();
+  await Promise.all([restoring.close(), original.close()]);
 
   const discover = { hosts: Object.values(members), size: 2 };
   const restart = (id: number) =>
@@ -31,7 +31,8 @@ test("the restored node is not ready, starts no copy, and answers no call", asyn
       { cart },
       { ...alone(id), id: undefined, members: undefined, discover, address: members[id], name: `n${id}` },
     );
-  await restart(1).ready();
+  const old = restart(1);
+  await old.ready();
   const copyStarts = t.mock.method(Copy.prototype, "start");
   const restored = restart(2);
   const rivals = /belong to different clusters/;
@@ -40,4 +41,9 @@ test("the restored node is not ready, starts no copy, and answers no call", asyn
   const { commands, queries } = restored.objects.cart.get("ada");
   await Promise.all([queries.items(), commands.add("milk")].map((call) => assert.rejects(call, rivals)));
   assert.equal(copyStarts.mock.callCount(), 0, "a copy would run alarms and effects");
+
+  await old.close();
+  await rm(join(folder, "1"), { recursive: true });
+  await Promise.all([restart(1).ready(), restored.ready()]);
+  assert.deepEqual(await queries.items(), ["tea"]);
 });
