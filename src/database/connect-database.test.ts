@@ -195,3 +195,23 @@ test("mistakes get errors that name them", async (t) => {
   t.after(() => old.close());
   await assert.rejects(select({ urls, authToken: FULL }), /0\.7\.0 or later/);
 });
+
+test("more writes at a time than a port has connections, from several clients, all succeed", async (t) => {
+  const replica = openDatabase({ dataDir: ":memory:" });
+  t.after(() => replica.close());
+  const { url } = await replica.listen({
+    address: `127.0.0.1:${await freePort()}`,
+    authToken: FULL,
+    maxStreams: 30,
+  });
+  const local = clientAt("http://synod", "", replica.fetch as typeof fetch);
+  await local.execute("CREATE TABLE t (a)");
+  // Each leaves its idle connections behind, which have to make room for those of the next.
+  const databases = Array.from({ length: 7 }, () => connectDatabase({ urls: [url], authToken: FULL }));
+  t.after(() => Promise.all(databases.map((database) => database.close())));
+  for (const [i, database] of [...databases, databases[0]!].entries()) {
+    const client = clientAt("http://synod", "", database.fetch as typeof fetch);
+    await Promise.all(Array.from({ length: i === 0 ? 200 : 30 }, () => client.execute(INSERT)));
+  }
+  assert.deepEqual(await local.rows("SELECT count(*) FROM t"), [[410n]]);
+});

@@ -1,9 +1,11 @@
 // Reads what a replica has answered, or what a proxy has answered in its place.
+
 import { readValue } from "../../sql/hrana/requests.js";
 import type { Result } from "../../sql/queries/results.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
 import type { PortConnectionState } from "../border/port-connection.js";
 import { errorNamed } from "../engine/codes.js";
+import { type Miss, missOfAnswer, missOfEnd } from "./misses.js";
 
 interface ErrorJson {
   readonly code: string;
@@ -11,12 +13,12 @@ interface ErrorJson {
 }
 
 /** That of `execute`, or that of `batch`. */
-interface ResultJson {
+export interface ResultJson {
   readonly cols?: readonly { readonly name: string; readonly decltype: string | null }[];
   readonly rows?: readonly (readonly unknown[])[];
   readonly affected_row_count?: number;
   readonly last_insert_rowid?: string | null;
-  readonly step_results?: readonly (object | null)[];
+  readonly step_results?: readonly (ResultJson | null)[];
   readonly step_errors?: readonly (ErrorJson | null)[];
 }
 
@@ -24,42 +26,35 @@ export interface Answer {
   readonly body: string;
   readonly baton: string | null;
   readonly base_url: string | null;
-  /** It is empty for a cursor, of which only the first line is read. */
+  /** A cursor has the result of one batch here, without rows. */
   readonly results: readonly {
     readonly error?: ErrorJson;
-    readonly response?: { readonly result?: ResultJson };
+    readonly response?: { readonly result?: ResultJson; readonly is_autocommit?: boolean };
   }[];
   readonly connection?: PortConnectionState;
 }
 
-/** A request that has got no answer with results. */
-export interface Miss {
-  readonly error: SqlError;
-  readonly mayHaveRun: boolean;
-  /** Otherwise the request itself is at fault, and no other replica would take it. */
-  readonly isOfReplica: boolean;
+export function readAnswer(url: string, status: number, body: string): Answer | Miss {
+  const [first = ""] = body.split("\n", 1);
+  const json = objectIn(first);
+  if (status === 200 && "baton" in json)
+    return { ...json, results: json.results ?? [cursorResultIn(body)], body } as unknown as Answer;
+  // A proxy may end an answer in good order when its replica has died.
+  if (status === 200 && body.startsWith('{"baton"'))
+    return missOfEnd(url, "the response is incomplete", true);
+  return missOfAnswer(url, status, json);
 }
 
-/** The port gives these only before it has run anything. */
-const REFUSALS_OF_REPLICA = ["CLOSED", "SQLITE_BUSY", "UNAUTHORIZED"];
-
-export function readAnswer(url: string, status: number, body: string): Answer | Miss {
-  const json = objectIn(body.split("\n", 1)[0]!);
-  if (status === 200 && "baton" in json) return { results: [], ...json, body } as unknown as Answer;
-  const { code, message } = json;
-  if (typeof code !== "string" || typeof message !== "string") {
-    const error = new SqlError(
-      "SQLITE_BUSY",
-      `${url} returned HTTP status ${status} with a body that is not a database response`,
-    );
-    return { error, mayHaveRun: true, isOfReplica: true };
+function cursorResultIn(body: string): Answer["results"][number] {
+  const results: (ResultJson | null)[] = [];
+  const errors: (ErrorJson | null)[] = [];
+  for (const line of body.split("\n").filter((each) => !each.startsWith('{"type":"row"'))) {
+    const { type, step, error } = objectIn(line) as { type?: string; step: number; error: ErrorJson };
+    if (type === "error") return { error };
+    if (type === "step_begin") results[step] = {};
+    if (type === "step_error") errors[step] = error;
   }
-  const isRefusal = REFUSALS_OF_REPLICA.includes(code);
-  return {
-    error: new SqlError(code, `${url}: ${message}`),
-    mayHaveRun: status >= 500 && !isRefusal,
-    isOfReplica: status >= 500 || isRefusal,
-  };
+  return { response: { result: { step_results: results, step_errors: errors } } };
 }
 
 /** It is empty unless the text is the JSON of an object. */

@@ -11,7 +11,10 @@ export interface ConnectOptions {
   readonly authToken: string | (() => string) | undefined;
   /** The trusted CAs for `https:`, as PEM or as the path of a PEM file. Default: those of Node.js. */
   readonly ca?: string | Uint8Array | undefined;
-  /** Milliseconds that a call waits for a replica that works, before it fails with `SQLITE_BUSY`. Default: 15,000. */
+  /**
+   * Milliseconds that a call waits for a replica that works, before it fails with `SQLITE_BUSY`. The time of its first
+   * attempt on each replica does not count. Default: 15,000.
+   */
   readonly failoverTimeoutMs?: number | undefined;
 }
 

@@ -9,8 +9,12 @@ import { type Answer, errorsIn } from "./answers.js";
 export interface Place {
   readonly request: number;
   readonly step?: number;
+  /** It is a script that may commit before its last statement. */
+  readonly commitsInParts?: boolean;
 }
 
+/** A replica that is cut off, fenced or stopping fails statements with these. */
+export const OF_SICK_REPLICA = ["SQLITE_BUSY", "CLOSED"];
 const WRITING = ["INSERT", "UPDATE", "DELETE", "REPLACE"];
 const READING_PRAGMA = /^(?:table|index|foreign_key)_(?:x?info|list|check)$/;
 
@@ -32,7 +36,9 @@ export function possibleCommits(
     if (each.type === "execute") {
       if (mayCommit(textOf(each.stmt.sql), isInTransaction)) places.push({ request });
     } else if (each.type === "sequence") {
-      if (scriptMayCommit(textOf(each.sql), isInTransaction)) places.push({ request });
+      const commits = commitsOfScript(textOf(each.sql), isInTransaction);
+      if (commits !== "never")
+        places.push({ request, ...(commits === "inParts" && { commitsInParts: true }) });
     } else if (each.type === "batch") {
       // Its COMMIT has nothing to commit if no earlier request can have written either.
       const isHarmless = isFirst && each.steps.every(({ stmt }) => writesNothing(textOf(stmt.sql)));
@@ -48,15 +54,18 @@ export function possibleCommits(
   return places;
 }
 
-/** Whether the answer proves that none of these has committed: each was skipped, or has failed with `SQLITE_BUSY`. */
+/** Whether the answer proves that none of these has committed: each was skipped, or its replica could not run it. */
 export function noneHasCommitted(places: readonly Place[], answer: Answer): boolean {
   // A transaction that runs as a whole reports its failure at its BEGIN, so its COMMIT looks skipped.
   if (errorsIn(answer).some(({ code }) => code === "OUTCOME_UNKNOWN")) return false;
-  return places.every(({ request, step }) => {
+  return places.every(({ request, step, commitsInParts }) => {
     const { error, response } = answer.results[request] ?? {};
-    if (step === undefined) return error?.code === "SQLITE_BUSY";
+    // A script that has committed a part never fails with `SQLITE_BUSY`, but it may with `CLOSED`.
+    const undone = commitsInParts ? ["SQLITE_BUSY"] : OF_SICK_REPLICA;
+    if (step === undefined) return undone.includes(error?.code ?? "");
     const { step_results, step_errors } = response?.result ?? {};
-    return step_results?.[step] === null && (step_errors?.[step]?.code ?? "SQLITE_BUSY") === "SQLITE_BUSY";
+    const code = step_errors?.[step]?.code;
+    return step_results !== undefined && !step_results[step] && (code === undefined || undone.includes(code));
   });
 }
 
@@ -72,14 +81,19 @@ function writesNothing(sql: string | undefined): boolean {
 }
 
 /** A script stops at its first error. */
-function scriptMayCommit(script: string | undefined, wasInTransaction: boolean): boolean {
-  if (script === undefined) return true;
+function commitsOfScript(
+  script: string | undefined,
+  wasInTransaction: boolean,
+): "never" | "atEnd" | "inParts" {
+  if (script === undefined) return "inParts";
   let isInTransaction = wasInTransaction;
+  let mayHaveCommitted = false;
   for (const sql of statementsOf(script)) {
-    if (mayCommit(sql, isInTransaction)) return true;
+    if (mayHaveCommitted) return "inParts";
+    mayHaveCommitted = mayCommit(sql, isInTransaction);
     isInTransaction = isOpenAfter(sql, isInTransaction);
   }
-  return false;
+  return mayHaveCommitted ? "atEnd" : "never";
 }
 
 function mayCommit(sql: string | undefined, isInTransaction: boolean): boolean {

@@ -1,18 +1,21 @@
 // One replica, as its client sees it. A statement may take minutes, so no request has a timeout. Instead, the replica
 // is probed while requests are slow, and they are given up only if it answers nothing at all.
+
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Timers } from "../../base/clock.js";
-import { messageOf } from "../../base/thrown.js";
 import { every } from "../../base/wait.js";
-import { NotSent } from "../../library/for-products/http.js";
 import { busy, type SqlError } from "../../sql/queries/sql-error.js";
-import { type Answer, firstErrorIn, type Miss, readAnswer } from "./answers.js";
+import { type Answer, firstErrorIn, readAnswer } from "./answers.js";
+import { CallQueue } from "./call-queue.js";
+import { type Miss, missOfFailure } from "./misses.js";
 import { bodyOf, type Exchange, type Transport } from "./transport.js";
 
 const TICK_MS = 500;
 const PROBE_TIMEOUT_MS = 4000;
 /** The first tick of a request only begins to probe. */
 const MAX_SILENT_TICKS = 1 + PROBE_TIMEOUT_MS / TICK_MS;
+/** A port that dismisses more connections than this in a row has no room at all. */
+const MAX_RESENDS = 3;
 /** Reads are linearizable, so this succeeds only on a replica that has its state and a majority. */
 const PROBE = {
   path: "/v2/pipeline",
@@ -42,6 +45,10 @@ export class Endpoint {
   #replies = 0;
   /** When the latest request was sent that it has answered with results. */
   confirmedAt = Number.NEGATIVE_INFINITY;
+  /** Once it has answered with results, its URL is known to be right. */
+  hasWorked = false;
+  /** For calls that begin a stream. The others must not wait, because these may be waiting for their transaction. */
+  readonly queue = new CallQueue();
   /** Why it gets no new streams. Only a probe clears this. */
   problem: SqlError | null;
 
@@ -67,8 +74,18 @@ export class Endpoint {
     const outcome = await this.#exchange(request, controller.signal);
     stopProbes();
     gone?.removeEventListener("abort", abort);
-    if ("error" in outcome && outcome.isOfReplica && !gone?.aborted) this.problem = outcome.error;
+    if (!("error" in outcome) || outcome.next === "fail" || gone?.aborted) return outcome;
+    if (outcome.ifReplicaWorks !== undefined && (await this.works(request.token)))
+      return outcome.ifReplicaWorks;
+    this.problem = outcome.error;
     return outcome;
+  }
+
+  /** Whether it passes a probe that begins after this call. */
+  async works(token: string): Promise<boolean> {
+    await this.#probing;
+    await this.probe(token);
+    return this.problem === null;
   }
 
   /** For a request that is answered at once. */
@@ -98,25 +115,28 @@ export class Endpoint {
   }
 
   async #exchange(request: Request, signal: AbortSignal): Promise<Answer | Miss> {
+    for (let resends = 0; ; resends += 1) {
+      const outcome = await this.#sendOnce(request, signal);
+      if (!("error" in outcome) || outcome.next !== "resend" || resends === MAX_RESENDS) return outcome;
+    }
+  }
+
+  async #sendOnce(request: Request, signal: AbortSignal): Promise<Answer | Miss> {
     const { url } = this;
     const sentAt = this.#transport.clock.now();
     try {
       const reply = await this.#transport.send({ ...request, url, signal });
       this.#replies += 1;
       const outcome = readAnswer(url, reply.status, await bodyOf(reply));
+      this.hasWorked ||= "body" in outcome;
+      this.queue.maxStreams = reply.maxStreams ?? this.queue.maxStreams;
       if (reply.isDraining) {
         this.problem = busy(`${url} is shutting down`);
         this.confirmedAt = Number.NEGATIVE_INFINITY;
       } else if ("body" in outcome) this.confirmedAt = Math.max(this.confirmedAt, sentAt);
       return outcome;
     } catch (thrown) {
-      const mayHaveRun = !(thrown instanceof NotSent);
-      const cause = messageOf(signal.aborted ? signal.reason : thrown);
-      return {
-        error: busy(mayHaveRun || signal.aborted ? `${url}: ${cause}` : cause),
-        mayHaveRun,
-        isOfReplica: true,
-      };
+      return missOfFailure(url, thrown, signal);
     }
   }
 }

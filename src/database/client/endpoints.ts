@@ -1,13 +1,18 @@
 // Chooses the replica for new streams. The client stays with one, and takes another only after that has passed a probe.
+
 import type { CancelSignal } from "../../base/cancel.js";
 import { sleep } from "../../base/wait.js";
 import { Waiters } from "../../library/for-products/threads.js";
 import { busy, SqlError } from "../../sql/queries/sql-error.js";
 import { Endpoint } from "./endpoint.js";
+import { MISCONFIGURED } from "./misses.js";
 import type { Transport } from "./transport.js";
 
 /** A replica that is slower to answer its probe gets a rival. This is also the pause between two rounds of probes. */
 const STAGGER_MS = 200;
+
+/** A probe fails with these if the URL is wrong, or that of a witness. */
+const OF_WRONG_URL = [MISCONFIGURED, "NOT_FOUND", "UNAUTHORIZED", "SQLITE_AUTH"];
 
 export interface ClientOptions {
   readonly urls: readonly string[];
@@ -64,9 +69,12 @@ export class Endpoints {
     if (problem === null) return this.#chosen;
     if (this.#refusedRounds > refusedRounds) throw problem;
     const reasons = this.#listed.flatMap((endpoint) => endpoint.problem?.message ?? []);
-    throw busy(
-      `no replica was available within ${this.options.failoverTimeoutMs} ms, and nothing was written: ${reasons.join("; ")}`,
+    // Some proxies answer in the same way while they have no replica, so this is decided only now.
+    const areAllWrong = this.#listed.every(
+      (endpoint) => !endpoint.hasWorked && OF_WRONG_URL.includes(endpoint.problem?.code ?? ""),
     );
+    const text = `no replica was available within ${this.options.failoverTimeoutMs} ms, and nothing was written: ${reasons.join("; ")}`;
+    throw areAllWrong ? new SqlError(MISCONFIGURED, text) : busy(text);
   }
 
   /** Where a stream goes on. Several URLs are those of replicas, and may be the only way to reach these. */

@@ -1,5 +1,6 @@
 // Takes each pipeline to a replica. Rules: a pipeline is sent again only if it is certain to have committed nothing,
 // and otherwise fails with `OUTCOME_UNKNOWN`; and a stream that one replica keeps is over after its first miss.
+
 import type { CancelSignal } from "../../base/cancel.js";
 import { inTime, sleep } from "../../base/wait.js";
 import { OutcomeUnknown } from "../../library/for-products/errors.js";
@@ -7,10 +8,17 @@ import { isOfTransaction, stateIn } from "../../sql/hrana/baton.js";
 import type { Pipeline } from "../../sql/hrana/requests.js";
 import { sqlErrorOf } from "../../sql/queries/replica-errors.js";
 import { busy, clientHasGone, SqlError } from "../../sql/queries/sql-error.js";
-import { type Answer, firstErrorIn, type Miss } from "./answers.js";
-import { beginsTransaction, noneHasCommitted, possibleCommits } from "./effects.js";
+import { type Answer, errorsIn, firstErrorIn } from "./answers.js";
+import {
+  beginsTransaction,
+  noneHasCommitted,
+  OF_SICK_REPLICA,
+  type Place,
+  possibleCommits,
+} from "./effects.js";
 import type { Endpoint } from "./endpoint.js";
 import { clientClosed, type Endpoints } from "./endpoints.js";
+import { type Miss, missOfEnd } from "./misses.js";
 
 /**
  * A write goes only to a replica that has answered this recently. One that stops in order says so in its answers for
@@ -23,8 +31,6 @@ const CLOSE_MS = 1000;
 const FORGOTTEN_AFTER_MS = 5000;
 /** Programs forget streams, which their replicas have long closed by the time that there are so many. */
 const MAX_KEPT_STREAMS = 65_536;
-/** A replica that is cut off, fenced or stopping fails statements with these. */
-const OF_SICK_REPLICA = ["SQLITE_BUSY", "CLOSED"];
 
 export interface Call {
   readonly path: string;
@@ -95,67 +101,99 @@ export class Router {
   }
 
   async close(): Promise<void> {
-    const { transport } = this.#endpoints;
     this.#endpoints.close();
     for (const baton of this.#kept.keys()) this.closeStream(baton);
+    await this.settle();
+    this.#endpoints.transport.close();
+  }
+
+  /** Gives the running calls, and the streams that are being closed, a moment to end. */
+  async settle(): Promise<void> {
     const untilIdle = async (): Promise<void> => {
       while (this.#running.size > 0) await Promise.allSettled(this.#running);
     };
-    await inTime(transport.clock, CLOSE_MS, untilIdle());
-    transport.close();
+    await inTime(this.#endpoints.transport.clock, CLOSE_MS, untilIdle());
   }
 
   async #sendAnywhere(call: Call): Promise<Answer> {
     const endpoints = this.#endpoints;
     const { clock } = endpoints.transport;
-    const { path, body, pipeline, gone } = call;
+    const { pipeline, gone } = call;
     const storedSql = new Map<number, string>();
     const commits = possibleCommits(pipeline.requests, false, storedSql);
-    const needsConfirmation = commits.length > 0 || beginsTransaction(pipeline.requests);
-    const deadline = clock.now() + endpoints.options.failoverTimeoutMs;
+    const tried = new Set<Endpoint>();
+    let deadline = clock.now() + endpoints.options.failoverTimeoutMs;
     for (; ; await sleep(clock, RETRY_MS, gone)) {
       const token = endpoints.options.token();
       const endpoint = await endpoints.choose(deadline, gone);
-      if (needsConfirmation && clock.now() > endpoint.confirmedAt + CONFIRMED_FOR_MS)
-        await endpoint.probe(token);
-      if (gone?.aborted) throw clientHasGone();
-      if (endpoint.problem !== null || endpoints.isClosed) continue;
-      call.onSending?.({ endpoint, token });
-      const outcome = await endpoint.post({ path, token, body }, gone);
+      const chosenAt = clock.now();
+      const outcome = await endpoint.queue.run(
+        () => this.#begin(call, { endpoint, token, storedSql }, commits),
+        gone,
+      );
+      // A replica's own timeouts may be as long as ours, and would leave no time to try another.
+      if (!tried.has(endpoint)) deadline += clock.now() - chosenAt;
+      tried.add(endpoint);
+      if (outcome === null) continue;
       const hasTime = clock.now() < deadline && !gone?.aborted;
       if ("error" in outcome) {
         if (outcome.mayHaveRun && commits.length > 0) throw unknownAfter(outcome);
-        if (outcome.isOfReplica && hasTime) continue;
-        throw outcome.error.code === "STREAM_EXPIRED" ? streamLost(outcome.error.message) : outcome.error;
+        if (outcome.next !== "fail" && hasTime) continue;
+        throw outcome.error.code === "STREAM_EXPIRED"
+          ? streamLost(outcome.error.message)
+          : finalErrorOf(outcome);
       }
-      this.#keep(outcome, { endpoint, token, storedSql }, gone);
-      if (!OF_SICK_REPLICA.includes(firstErrorIn(outcome)?.code ?? "")) return outcome;
+      if (firstErrorIn(outcome)?.code !== "SQLITE_BUSY") return outcome;
       if (endpoint.problem === null) await endpoint.probe(token);
       if (endpoint.problem === null || !hasTime || !noneHasCommitted(commits, outcome)) return outcome;
       this.closeStream(outcome.baton);
     }
   }
 
+  /** Resolves with null if the call was not sent, because the replica has turned out not to work. */
+  async #begin(call: Call, stream: KeptStream, commits: readonly Place[]): Promise<Answer | Miss | null> {
+    const { endpoint, token } = stream;
+    const needsConfirmation = commits.length > 0 || beginsTransaction(call.pipeline.requests);
+    const isStale = this.#endpoints.transport.clock.now() > endpoint.confirmedAt + CONFIRMED_FOR_MS;
+    if (needsConfirmation && isStale && endpoint.problem === null) await endpoint.probe(token);
+    if (call.gone?.aborted) throw clientHasGone();
+    if (endpoint.problem !== null || this.#endpoints.isClosed) return null;
+    return this.#post(call, stream, commits);
+  }
+
   async #continue(baton: string, call: Call): Promise<Answer> {
-    const { path, body, pipeline, gone } = call;
+    const { pipeline, gone } = call;
     if (gone?.aborted) this.closeStream(baton);
     const stream = this.#take(baton);
     if (stream === undefined) throw streamLost("an earlier request has failed");
     const commits = possibleCommits(pipeline.requests, isOfTransaction(baton), stream.storedSql);
-    call.onSending?.(stream);
-    const outcome = await stream.endpoint.post({ path, token: stream.token, body }, gone);
+    const outcome = await this.#post(call, stream, commits);
     if ("body" in outcome) {
-      this.#keep(outcome, stream, gone);
       // The program is about to try again.
-      if (OF_SICK_REPLICA.includes(firstErrorIn(outcome)?.code ?? ""))
-        void stream.endpoint.probe(stream.token);
+      if (firstErrorIn(outcome)?.code === "SQLITE_BUSY") void stream.endpoint.probe(stream.token);
       return outcome;
     }
     this.#tellClosed(baton, stream);
     if (outcome.mayHaveRun && commits.length > 0) throw unknownAfter(outcome);
-    throw outcome.isOfReplica || outcome.error.code === "STREAM_EXPIRED"
+    if (this.#endpoints.isClosed) throw clientClosed();
+    throw outcome.next !== "fail" || outcome.error.code === "STREAM_EXPIRED"
       ? streamLost(outcome.error.message)
       : outcome.error;
+  }
+
+  /** An answer in which a statement has failed because its replica is closing counts as a miss. */
+  async #post(call: Call, stream: KeptStream, commits: readonly Place[]): Promise<Answer | Miss> {
+    const { path, body, gone } = call;
+    const { endpoint, token } = stream;
+    call.onSending?.(stream);
+    const outcome = await endpoint.post({ path, token, body }, gone);
+    if ("error" in outcome) return outcome;
+    this.#keep(outcome, stream, gone);
+    if (!errorsIn(outcome).some(({ code }) => code === "CLOSED")) return outcome;
+    this.closeStream(outcome.baton);
+    const miss = missOfEnd(endpoint.url, "the replica is shutting down", !noneHasCommitted(commits, outcome));
+    endpoint.problem = miss.error;
+    return miss;
   }
 
   #keep({ baton, base_url }: Answer, stream: KeptStream, gone: CancelSignal | undefined): void {
@@ -188,4 +226,9 @@ export class Router {
 
 function unknownAfter({ error }: Miss): OutcomeUnknown {
   return new OutcomeUnknown(error.message);
+}
+
+/** A replica that has worked a moment ago may do so again, whatever has answered in its place. */
+function finalErrorOf({ error, next }: Miss): SqlError {
+  return next === "fail" || error.code === "UNAUTHORIZED" ? error : busy(error.message);
 }

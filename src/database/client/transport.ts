@@ -14,6 +14,8 @@ export interface Exchange {
 export interface Reply {
   readonly status: number;
   readonly isDraining: boolean;
+  /** That of the port, if it says so. */
+  readonly maxStreams?: number | undefined;
   readonly pieces: AsyncIterable<string> | Iterable<string>;
 }
 

@@ -1,15 +1,18 @@
 // The way from `connectDatabase` to the replicas' ports. While it is faulty, connections break before, during and after
-// a request, a port falls silent, and a port closes and opens again, with or without a drain.
+// a request, a port falls silent, and a port closes and opens again, with or without a drain. A port is also full
+// or closing, and a proxy answers in its place, before or after the request has run.
+
 import { untilCanceled } from "../../../src/base/cancel.js";
 import { every, sleep } from "../../../src/base/wait.js";
 import { post } from "../../../src/database/border-for-tests.js";
-import type { Exchange, Reply, Transport } from "../../../src/database/client/transport.js";
+import { bodyOf, type Exchange, type Reply, type Transport } from "../../../src/database/client/transport.js";
 import { DatabasePortService } from "../../../src/database/replica/serving/port-service.js";
 import type { Sessions } from "../../../src/database/replica/sessions/sessions.js";
 import { NotSent } from "../../../src/library/for-products/http.js";
 import { Port } from "../../../src/sql/api/port.js";
 import { refusalOfWatch } from "../../../src/sql/api/send-events.js";
 import { WATCH_PATH } from "../../../src/sql/hrana/extensions.js";
+import { type HttpAnswer, refusal } from "../../../src/sql/hrana/service.js";
 import type { PageLife } from "../../../test/support/page-cluster.js";
 import type { Dice } from "../../dice.js";
 import type { DatabaseCluster } from "../world/cluster.js";
@@ -20,8 +23,18 @@ export const TOKENS = {
   reader: { token: "reader", isReadOnly: true },
 };
 const LIMITS = { maxAnswerBytes: 1 << 20, maxStreams: 100 };
+/** Fewer than the ports take, so that a few clients already have to queue. */
+const ANNOUNCED_STREAMS = 4;
 const SILENCE_MS = 6000;
 const DEATH_CHECK_MS = 20;
+const PAGE = "<h1>An error</h1>";
+/** These answers come before anything has run. */
+const INSTEAD_OF_PORT: Readonly<Record<string, HttpAnswer>> = {
+  full: refusal(503, "SQLITE_BUSY", "too many streams are open"),
+  dismissed: refusal(408, "SQLITE_BUSY", "too many connections are open"),
+  throttled: { status: 429, body: PAGE },
+  badGateway: { status: 502, body: PAGE },
+};
 
 interface Host {
   readonly life: PageLife;
@@ -81,16 +94,27 @@ export class PortNetwork implements Transport {
           silence: 1,
           drain: 2,
           revocation: 2,
+          full: 4,
+          dismissed: 4,
+          throttled: 4,
+          badGateway: 2,
+          gatewayTimeout: 4,
+          closing: 8,
         })
       : "none";
     if (clock.now() < host.silentUntil) return this.#swallow(host, signal);
     if (fault === "request") throw new Error("the connection was reset");
+    if (fault in INSTEAD_OF_PORT) {
+      this.#reach("a full port or a proxy turns a request away");
+      return replyOf(INSTEAD_OF_PORT[fault]!);
+    }
     if (fault === "drain")
       void host.port.drain(clock, { delayMs: 50, timeoutMs: 200 }).then(() => this.#reopen(host));
     if (path.startsWith(WATCH_PATH)) return this.#watch(host, exchange);
     const gone = new AbortController();
     signal.addEventListener("abort", () => gone.abort());
-    if (fault === "midway") clock.at(clock.now() + 3 * dice.next(), () => gone.abort());
+    if (fault === "midway" || fault === "closing")
+      clock.at(clock.now() + 3 * dice.next(), () => gone.abort());
     if (fault === "revocation") clock.at(clock.now() + 3 * dice.next(), () => this.#reopen(host));
     // The client hears of a failure only afterwards, so that the history knows whose statement has run.
     const reply = await this.#answer(host, exchange, gone);
@@ -102,7 +126,19 @@ export class PortNetwork implements Transport {
     if (fault === "answer") this.#reach("the answer of a port gets lost");
     if (fault === "answer" || fault === "midway" || signal.aborted)
       throw new Error("the connection was reset");
-    return reply;
+    if (fault === "gatewayTimeout") return replyOf({ status: 504, body: PAGE });
+    return fault === "closing" ? this.#asClosing(exchange, reply) : reply;
+  }
+
+  /** A replica that closes ends the same waits as a client that has gone, but with `CLOSED`, also within a script. */
+  async #asClosing({ body = "" }: Exchange, reply: Reply): Promise<Reply> {
+    const codes = body.includes('"type":"sequence"')
+      ? /"code":"SQLITE_(?:BUSY|ABORT)"/g
+      : /"code":"SQLITE_BUSY"/g;
+    const text = await bodyOf(reply);
+    const closed = text.replace(codes, '"code":"CLOSED"');
+    if (closed !== text) this.#reach("a replica closes during a call of its port");
+    return { ...reply, pieces: [closed] };
   }
 
   /** Once the host is back, TCP's next retransmission or keep-alive finds the connection gone. */
@@ -127,7 +163,12 @@ export class PortNetwork implements Transport {
         ? (await service).answer("GET", path, "")
         : post(await service, path, body, gone.signal));
       requests.delete(gone);
-      return { status: answer.status, isDraining: port.isDraining, pieces: [answer.body] };
+      return {
+        status: answer.status,
+        isDraining: port.isDraining,
+        maxStreams: ANNOUNCED_STREAMS,
+        pieces: [answer.body],
+      };
     });
   }
 
@@ -163,6 +204,10 @@ export class PortNetwork implements Transport {
       );
     }).finally(() => stop());
   }
+}
+
+function replyOf({ status, body }: HttpAnswer): Reply {
+  return { status, isDraining: false, pieces: [body] };
 }
 
 function openPort(sessions: Sessions): Port {

@@ -1,10 +1,13 @@
 // Those who come through the ports, with `connectDatabase`: an application, its live query, and an analyst who sends
-// whatever the application does, with a read-only token.
+// whatever the application does, with a read-only token. The history checks that nothing has run after `SQLITE_BUSY`.
+// Here, `retries` checks the rest: the client itself retries what has not run, and what it passes on can be retried.
+
 import assert from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { post } from "../../../src/database/border-for-tests.js";
 import { DatabaseClient } from "../../../src/database/client/database-client.js";
 import { Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
+import type { HttpAnswer } from "../../../src/sql/hrana/service.js";
 import { SqlError } from "../../../src/sql/queries/sql-error.js";
 import type { ConnectionOwner } from "./lasting-stream.js";
 import { boundQuery } from "./lasting-stream.js";
@@ -29,6 +32,7 @@ export class PortUsers implements ConnectionOwner {
   readonly #application: DatabaseClient;
   readonly #analyst: DatabaseClient;
   #watched: unknown;
+  #isFinished = false;
   readonly client: TestClient;
 
   constructor(stage: Stage) {
@@ -42,7 +46,7 @@ export class PortUsers implements ConnectionOwner {
     this.#stage = stage;
     this.#application = clientWith(TOKENS.full);
     this.#analyst = clientWith(TOKENS.reader);
-    this.client = new TestClient((path, body, gone) => post(this.#application.service, path, body, gone));
+    this.client = new TestClient((path, body, gone) => this.#post(path, body, gone));
     this.#watch().catch((error: Error) => world.fail(error));
   }
 
@@ -79,7 +83,22 @@ export class PortUsers implements ConnectionOwner {
       assert.ok(ms < CATCH_UP_MS, "missesNoCommit: the watch through the port is stale");
       await world.sleep(500);
     }
+    this.#isFinished = true;
     await Promise.all([this.#application.close(), this.#analyst.close()]);
+  }
+
+  async #post(path: string, body: string, gone: AbortSignal | undefined): Promise<HttpAnswer> {
+    const { time } = this.#stage.world;
+    const startedAt = time.now();
+    const answer = await post(this.#application.service, path, body, gone);
+    if (this.#isFinished) return answer;
+    assert.ok(!answer.body.includes('"code":"CLOSED"'), `retries: an open client gives ${answer.body}`);
+    const isGivenUp = answer.status !== 200 && JSON.parse(answer.body).code === "SQLITE_BUSY";
+    assert.ok(
+      !isGivenUp || JSON.parse(body).baton || time.now() >= startedAt + FAILOVER_TIMEOUT_MS,
+      `retries: a new stream fails before the failover timeout with ${answer.body}`,
+    );
+    return answer;
   }
 
   async #watch(): Promise<void> {

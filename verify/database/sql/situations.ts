@@ -33,6 +33,8 @@ export const SQL_SITUATIONS = [
   "a replica is idle",
   "a port falls silent",
   "the answer of a port gets lost",
+  "a full port or a proxy turns a request away",
+  "a replica closes during a call of its port",
   "a read-only token is refused a write",
   "an operator kills work that is waiting",
   "an operator kills work that is running",

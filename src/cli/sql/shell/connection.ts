@@ -1,13 +1,17 @@
-// The shell's stream of Hrana. Rule: a statement that may have run is never sent again. If the stream is lost, the
-// error says what has gone with it, and the next one has the same pragmas.
-import { messageOf } from "../../../base/thrown.js";
-import { headOf } from "../../../database/engine/sql-text.js";
+// The shell's stream of Hrana, on the client of `connectDatabase`, which decides what may be sent again. If the stream
+// is lost, the error says what has gone with it, and the next one has the same pragmas.
+import type { Answer } from "../../../database/client/answers.js";
+import { Endpoint } from "../../../database/client/endpoint.js";
+import { Endpoints } from "../../../database/client/endpoints.js";
+import { Router } from "../../../database/client/router.js";
 import { kindOf } from "../../../database/engine/statement-kind.js";
-import { NotSent } from "../../../library/node/network/http-request.js";
 import { randomHex } from "../../../library/node/random-hex.js";
 import { batonOf, stateIn } from "../../../sql/hrana/baton.js";
-import { type Answer, type Ran, type Rows, readAnswer, ShellError } from "./answers.js";
-import type { Transport } from "./transport.js";
+import type { BatchStep, StreamRequest } from "../../../sql/hrana/requests.js";
+import { NO_ARGUMENTS } from "../../../sql/queries/arguments.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
+import { type Ran, type Rows, ranIn, ShellError } from "./answers.js";
+import { clientTransport, EMPTY_PIPELINE, LOCAL, type Transport } from "./transport.js";
 
 export interface Statement {
   readonly sql: string;
@@ -19,26 +23,38 @@ export interface Statement {
 
 /** How often a connection that `needsPings` gets one. */
 export const PING_MS = 10_000;
-const CLOSE_MS = 2000;
+const FAILOVER_TIMEOUT_MS = 15_000;
+const PATH = "/v3/pipeline";
+const WRONG_TOKEN =
+  "the token is wrong: check SYNOD_TOKEN or --token-file, and that the URL names the SQL port, not the admin port";
 
 export class Connection {
-  readonly #transport: Transport;
+  readonly #endpoints: Endpoints;
+  readonly #router: Router;
   #baton: string | null = null;
   /** The pragmas and counters of the latest baton that had them. */
   #idleState: string | null = null;
-  /** The replica that holds the stream, if it has named itself. */
-  #baseUrl: string | null = null;
-  #isBalanced = false;
   #hasTemporaryObjects = false;
   transaction: "readOnly" | "writing" | null = null;
 
-  constructor(transport: Transport) {
-    this.#transport = transport;
+  /** `transport` brings the token. `url` is where it leads. */
+  constructor(transport: Transport, url = LOCAL) {
+    const options = { urls: [url], failoverTimeoutMs: FAILOVER_TIMEOUT_MS, token: () => "" };
+    this.#endpoints = new Endpoints(clientTransport(transport, url), options);
+    this.#router = new Router(this.#endpoints);
   }
 
   /** Whether it has temporary objects, which a silent stream loses after half a minute. */
   get needsPings(): boolean {
     return this.#hasTemporaryObjects && this.transaction === null;
+  }
+
+  /** Throws a `ShellError` at once if the URL or the token is wrong, where a statement would wait for a replica. */
+  async check(signal: AbortSignal): Promise<void> {
+    const { options, transport } = this.#endpoints;
+    const request = { path: PATH, token: "", body: EMPTY_PIPELINE };
+    const outcome = await new Endpoint(options.urls[0]!, transport).post(request, signal);
+    if ("error" in outcome) throw this.#errorOf(outcome.error, [], signal);
   }
 
   /** Throws a `ShellError`. */
@@ -51,89 +67,86 @@ export class Connection {
   /** Stops at the first error. A statement that begins or ends a transaction must come alone. */
   async run(statements: readonly Statement[], signal: AbortSignal): Promise<Ran> {
     if (signal.aborted) return { results: [], error: new ShellError("interrupted") };
-    const steps = statements.map(({ sql, floats = [] }, i) => ({
-      condition: i === 0 ? null : { type: "ok", step: i - 1 },
-      stmt: { sql, args: floats.map((value) => ({ type: "float", value })) },
-    }));
-    const answer = await this.#send(steps, [], signal).catch((error: unknown) =>
-      this.#withoutAnswer(statements, error, signal),
-    );
-    if (answer instanceof ShellError) return { results: [], error: await this.#giveUp(answer) };
-    this.#adopt(answer, statements[0]?.sql ?? "");
-    return answer;
+    const answer = await this.#send(statements, [], signal);
+    return answer instanceof ShellError ? { results: [], error: answer } : ranIn(answer);
   }
 
   /** Compiles the statement without running it. Throws a `ShellError`. */
   async columnsOf(sql: string, signal: AbortSignal): Promise<readonly string[]> {
-    const answer = await this.#send([], [{ type: "describe", sql }], signal).catch((error: unknown) =>
-      this.#withoutAnswer([], error, signal),
-    );
-    if (answer instanceof ShellError) throw await this.#giveUp(answer);
-    this.#adopt(answer, "");
-    if (answer.described instanceof ShellError) throw answer.described;
-    return answer.described ?? [];
+    const answer = await this.#send([], [{ type: "describe", sql }], signal);
+    if (answer instanceof ShellError) throw answer;
+    const { error, response } = answer.results.at(-1)!;
+    if (error !== undefined) throw new ShellError(error.message, error.code);
+    return response?.result?.cols?.map(({ name }) => name) ?? [];
   }
 
   /** Rolls back an open transaction, and drops temporary objects. It can be used again afterwards. */
   async close(): Promise<void> {
     // If this fails, the replica does the same once the stream has been silent for long enough.
-    if (this.transaction !== null || this.#hasTemporaryObjects)
-      await Promise.allSettled([this.#send([], [{ type: "close" }], AbortSignal.timeout(CLOSE_MS))]);
+    this.#router.closeStream(this.#baton);
     this.#baton = this.#newBaton();
-    this.#baseUrl = null;
     this.#hasTemporaryObjects = false;
     this.transaction = null;
+    await this.#router.settle();
   }
 
-  /** The replica's own URL is used only when needed, because it is out of reach for a user with a tunnel. */
   async #send(
-    steps: readonly object[],
-    last: readonly object[],
+    statements: readonly Statement[],
+    last: readonly StreamRequest[],
     signal: AbortSignal,
   ): Promise<Answer | ShellError> {
-    const requests = [{ type: "batch", batch: { steps } }, { type: "get_autocommit" }, ...last];
-    const body = JSON.stringify({ baton: this.#baton, requests });
-    const answer = readAnswer(await this.#transport(body, this.#isBalanced ? this.#baseUrl : null, signal));
-    const isUnknownThere = answer instanceof ShellError && answer.code === "STREAM_EXPIRED";
-    if (!isUnknownThere || this.#isBalanced || this.#baseUrl === null) return answer;
-    const direct = readAnswer(await this.#transport(body, this.#baseUrl, signal));
-    this.#isBalanced = true;
-    return direct;
+    const baton = this.#baton;
+    const steps = statements.map(
+      ({ sql, floats = [] }, i): BatchStep => ({
+        condition: i === 0 ? null : { type: "ok", step: i - 1 },
+        stmt: { ...NO_ARGUMENTS, sql, positional: floats, wantsRows: true },
+      }),
+    );
+    const batch = { steps: steps.map(stepJson) };
+    const rest: StreamRequest[] = [{ type: "get_autocommit" }, ...last];
+    const answer = await this.#router.send({
+      path: PATH,
+      body: JSON.stringify({ baton, requests: [{ type: "batch", batch }, ...rest] }),
+      pipeline: { baton, requests: [{ type: "batch", steps }, ...rest] },
+      gone: signal,
+    });
+    if (answer instanceof SqlError) return this.#giveUp(this.#errorOf(answer, statements, signal));
+    this.#adopt(answer, statements[0]?.sql ?? "");
+    return answer;
   }
 
   #newBaton(): string | null {
     return this.#idleState === null ? null : batonOf(randomHex(16), this.#idleState);
   }
 
-  #adopt({ baton, baseUrl, isAutocommit }: Answer, sql: string): void {
+  #adopt({ baton, results: [, autocommit] }: Answer, sql: string): void {
     const state = baton === null ? null : stateIn(baton);
     // A replica that is closing gives no baton.
     this.#baton = baton ?? this.#newBaton();
-    this.#baseUrl = baseUrl;
     this.#idleState = state ?? this.#idleState;
-    if (isAutocommit) {
+    if (autocommit?.response?.is_autocommit) {
       this.#hasTemporaryObjects = baton !== null && state === null;
       this.transaction = null;
     } else this.transaction ??= kindOf(sql) === "beginReadOnly" ? "readOnly" : "writing";
   }
 
-  #withoutAnswer(statements: readonly Statement[], error: unknown, signal: AbortSignal): ShellError {
-    if (error instanceof NotSent) return new ShellError(signal.aborted ? "interrupted" : error.message);
-    const text = signal.aborted ? "interrupted" : `no answer from the database (${messageOf(error)})`;
-    if (!statements.some(({ sql, isLocal }) => !isLocal && this.#mayCommit(sql))) return new ShellError(text);
-    return new ShellError(
-      `${text}; it may have been committed, or may still be, so it is safe to repeat only with a unique key`,
-      "OUTCOME_UNKNOWN",
-    );
-  }
-
-  #mayCommit(sql: string): boolean {
-    const kind = kindOf(sql);
-    if (this.transaction !== null)
-      return this.transaction === "writing" && (kind === "commit" || kind === "release");
-    if (kind === "read")
-      return headOf(sql, 1) === "WITH" && /\b(?:INSERT|UPDATE|DELETE|REPLACE)\b/i.test(sql);
-    return kind === "write" || kind === "pragma";
+  /** For a request that has got no results. */
+  #errorOf({ code, message }: SqlError, statements: readonly Statement[], signal: AbortSignal): ShellError {
+    if (code === "OUTCOME_UNKNOWN") {
+      // The client cannot know that these change only the stream, which is gone.
+      if (this.transaction === "readOnly" || statements.every(({ isLocal }) => isLocal))
+        return new ShellError(signal.aborted ? "interrupted" : "no answer from the database");
+      return new ShellError(
+        signal.aborted
+          ? "interrupted; it may have been committed, or may still be, so it is safe to repeat only with a unique key"
+          : message,
+        code,
+      );
+    }
+    if (signal.aborted) return new ShellError("interrupted");
+    if (code === "UNAUTHORIZED") return new ShellError(`${WRONG_TOKEN} (${message})`);
+    // With a code, callers would ask the temporary tables for less at a time.
+    return new ShellError(message, this.#hasTemporaryObjects ? undefined : code);
   }
 
   async #giveUp({ message, code }: ShellError): Promise<ShellError> {
@@ -144,4 +157,8 @@ export class Connection {
     await this.close();
     return new ShellError(parts.join("; "), code);
   }
+}
+
+function stepJson({ condition, stmt: { sql, positional } }: BatchStep): object {
+  return { condition, stmt: { sql, args: positional.map((value) => ({ type: "float", value })) } };
 }

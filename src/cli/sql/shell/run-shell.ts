@@ -90,12 +90,10 @@ export async function withReplica(
     );
   const token = readToken(givenSettings(command).get("token-file")?.text);
   const { cacert } = command.optsWithGlobals<Flags>();
-  const connection = new Connection(
-    httpTransport(url, token, cacert ? asUtf8(readFileSync(cacert)) : undefined),
-  );
+  const ca = cacert ? asUtf8(readFileSync(cacert)) : undefined;
+  const connection = new Connection(httpTransport(url, token, ca), url.href.replace(/\/$/, ""));
   // With a wrong URL or token, no statement is in doubt, and nobody types one in vain.
-  const { error } = await connection.run([], stop);
-  if (error !== null) throw error;
+  await connection.check(stop);
   await use(connection, `Connected to ${url.origin}.`);
 }
 

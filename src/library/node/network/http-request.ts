@@ -1,8 +1,10 @@
 // Sends one HTTP request. Unlike `fetch`, it takes a CA, waits as long as the answer takes, and says whether a request
 // that has failed can have arrived.
+
 import { once } from "node:events";
 import { type IncomingMessage, request as plainRequest } from "node:http";
 import { type RequestOptions, request as secureRequest } from "node:https";
+import type { TLSSocket } from "node:tls";
 import { messageOf } from "../../../base/thrown.js";
 import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 
@@ -10,7 +12,15 @@ import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 const KEEP_ALIVE_MS = 1000;
 
 /** The request has certainly not arrived. */
-export class NotSent extends Error {}
+export class NotSent extends Error {
+  /** The server was reached, but its certificate is not trusted, or it does not speak TLS. */
+  readonly isOfTls: boolean;
+
+  constructor(message: string, isOfTls = false) {
+    super(message);
+    this.isOfTls = isOfTls;
+  }
+}
 
 export interface HttpRequest extends Pick<RequestOptions, "method" | "headers" | "signal" | "ca" | "agent"> {
   readonly body?: string;
@@ -42,7 +52,10 @@ export async function sendRequest(
   } catch (error) {
     if (isConnected) throw error;
     const reason = messageOf(error instanceof AggregateError ? error.errors[0] : error).trim();
-    throw new NotSent(`cannot connect to ${url.origin} (${reason})`);
+    const isOfTls =
+      Boolean((request.socket as TLSSocket | null)?.authorizationError) ||
+      (error as NodeJS.ErrnoException).code === "EPROTO";
+    throw new NotSent(`cannot connect to ${url.origin} (${reason})`, isOfTls);
   } finally {
     clearTimeout(timer);
   }
