@@ -1,15 +1,16 @@
-// Keeps the calls that a client has open on one port within what that port takes. The others wait here in order, where
-// they cannot have run, and need neither a socket nor the replica's memory.
+// Lets only so many calls of a client go on at a time. The others wait here in order, where they cannot have run, and
+// need neither a socket nor the replica's memory.
 import type { CancelSignal } from "../../base/cancel.js";
-
-/** The default of `maxStreams`, for ports that do not announce theirs. */
-const DEFAULT_MAX_STREAMS = 1000;
 
 export class CallQueue {
   /** Each is a promise of the program, so the program limits their number. */
   readonly #waiting = new Set<() => void>();
   #running = 0;
-  maxStreams = DEFAULT_MAX_STREAMS;
+  maxRunning: number;
+
+  constructor(maxRunning: number) {
+    this.maxRunning = maxRunning;
+  }
 
   /** Runs `call` in its turn, or as soon as `gone` is aborted. */
   async run<T>(call: () => Promise<T>, gone?: CancelSignal): Promise<T> {
@@ -26,9 +27,8 @@ export class CallQueue {
     }
   }
 
-  /** One stream is left for probes. */
   get #hasRoom(): boolean {
-    return this.#running < Math.max(1, this.maxStreams - 1);
+    return this.#running < this.maxRunning;
   }
 
   #turn(gone: CancelSignal | undefined): Promise<void> {

@@ -14,15 +14,15 @@ const TICK_MS = 500;
 const PROBE_TIMEOUT_MS = 4000;
 /** The first tick of a request only begins to probe. */
 const MAX_SILENT_TICKS = 1 + PROBE_TIMEOUT_MS / TICK_MS;
-/** A port that dismisses more connections than this in a row has no room at all. */
-const MAX_RESENDS = 3;
+/** The default of `maxStreams`, for ports that do not announce theirs. */
+const DEFAULT_MAX_STREAMS = 1000;
 /** Reads are linearizable, so this succeeds only on a replica that has its state and a majority. */
 const PROBE = {
   path: "/v2/pipeline",
   body: JSON.stringify({ requests: [{ type: "execute", stmt: { sql: "SELECT 1" } }, { type: "close" }] }),
 };
 
-export type Request = Pick<Exchange, "path" | "token" | "body">;
+export type Request = Pick<Exchange, "path" | "token" | "body" | "mayWait">;
 
 /** Like a timer, but it counts ticks, so the time for which the program blocks its own event loop does not count. */
 export function afterAwake(clock: Timers, ms: number, task: () => void): () => void {
@@ -48,7 +48,7 @@ export class Endpoint {
   /** Once it has answered with results, its URL is known to be right. */
   hasWorked = false;
   /** For calls that begin a stream. The others must not wait, because these may be waiting for their transaction. */
-  readonly queue = new CallQueue();
+  readonly queue = new CallQueue(maxCallsOf(DEFAULT_MAX_STREAMS));
   /** Why it gets no new streams. Only a probe clears this. */
   problem: SqlError | null;
 
@@ -115,10 +115,9 @@ export class Endpoint {
   }
 
   async #exchange(request: Request, signal: AbortSignal): Promise<Answer | Miss> {
-    for (let resends = 0; ; resends += 1) {
-      const outcome = await this.#sendOnce(request, signal);
-      if (!("error" in outcome) || outcome.next !== "resend" || resends === MAX_RESENDS) return outcome;
-    }
+    const outcome = await this.#sendOnce(request, signal);
+    // A port that does this twice has no room at all, which is a reason to fail over.
+    return "error" in outcome && outcome.next === "resend" ? this.#sendOnce(request, signal) : outcome;
   }
 
   async #sendOnce(request: Request, signal: AbortSignal): Promise<Answer | Miss> {
@@ -129,7 +128,7 @@ export class Endpoint {
       this.#replies += 1;
       const outcome = readAnswer(url, reply.status, await bodyOf(reply));
       this.hasWorked ||= "body" in outcome;
-      this.queue.maxStreams = reply.maxStreams ?? this.queue.maxStreams;
+      if (reply.maxStreams !== undefined) this.queue.maxRunning = maxCallsOf(reply.maxStreams);
       if (reply.isDraining) {
         this.problem = busy(`${url} is shutting down`);
         this.confirmedAt = Number.NEGATIVE_INFINITY;
@@ -139,6 +138,11 @@ export class Endpoint {
       return missOfFailure(url, thrown, signal);
     }
   }
+}
+
+/** One stream is left for probes. */
+function maxCallsOf(maxStreams: number): number {
+  return Math.max(1, maxStreams - 1);
 }
 
 function silence(): Error {

@@ -71,9 +71,9 @@ export class Router {
   /** After any error but `OUTCOME_UNKNOWN`, the pipeline has committed nothing. */
   async send(call: Call): Promise<Answer | SqlError> {
     if (this.#endpoints.isClosed) return clientClosed();
-    const { baton } = call.pipeline;
-    const sending =
-      baton === null || stateIn(baton) !== null ? this.#sendAnywhere(call) : this.#continue(baton, call);
+    const sending = beginsStream(call.pipeline)
+      ? this.#sendAnywhere(call)
+      : this.#continue(call.pipeline.baton!, call);
     const outcome = await this.#track(sending).catch(sqlErrorOf);
     const error = outcome instanceof SqlError ? outcome : firstErrorIn(outcome);
     if (error !== undefined && (OF_SICK_REPLICA.includes(error.code) || error.code === "OUTCOME_UNKNOWN"))
@@ -186,7 +186,7 @@ export class Router {
     const { path, body, gone } = call;
     const { endpoint, token } = stream;
     call.onSending?.(stream);
-    const outcome = await endpoint.post({ path, token, body }, gone);
+    const outcome = await endpoint.post({ path, token, body, mayWait: beginsStream(call.pipeline) }, gone);
     if ("error" in outcome) return outcome;
     this.#keep(outcome, stream, gone);
     if (!errorsIn(outcome).some(({ code }) => code === "CLOSED")) return outcome;
@@ -222,6 +222,11 @@ export class Router {
     this.#running.add(work);
     return work.finally(() => this.#running.delete(work));
   }
+}
+
+/** Whether any replica can take it. */
+function beginsStream({ baton }: Pipeline): boolean {
+  return baton === null || stateIn(baton) !== null;
 }
 
 function unknownAfter({ error }: Miss): OutcomeUnknown {

@@ -8,6 +8,8 @@ export interface Exchange {
   readonly token: string;
   /** Without one, the method is GET. */
   readonly body?: string;
+  /** It begins a stream, so it may wait while many connections are being opened. */
+  readonly mayWait?: boolean;
   readonly signal: AbortSignal;
 }
 

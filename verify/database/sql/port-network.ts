@@ -113,9 +113,9 @@ export class PortNetwork implements Transport {
     if (path.startsWith(WATCH_PATH)) return this.#watch(host, exchange);
     const gone = new AbortController();
     signal.addEventListener("abort", () => gone.abort());
-    if (fault === "midway" || fault === "closing")
-      clock.at(clock.now() + 3 * dice.next(), () => gone.abort());
-    if (fault === "revocation") clock.at(clock.now() + 3 * dice.next(), () => this.#reopen(host));
+    if (fault === "midway") clock.at(clock.now() + 3 * dice.next(), () => gone.abort());
+    if (fault === "revocation" || fault === "closing")
+      clock.at(clock.now() + 3 * dice.next(), () => this.#reopen(host));
     // The client hears of a failure only afterwards, so that the history knows whose statement has run.
     const reply = await this.#answer(host, exchange, gone);
     if (fault === "silence") {
@@ -130,7 +130,7 @@ export class PortNetwork implements Transport {
     return fault === "closing" ? this.#asClosing(exchange, reply) : reply;
   }
 
-  /** A replica that closes ends the same waits as a client that has gone, but with `CLOSED`, also within a script. */
+  /** A replica that closes ends the same waits as the removal of a token, but with `CLOSED`, also within a script. */
   async #asClosing({ body = "" }: Exchange, reply: Reply): Promise<Reply> {
     const codes = body.includes('"type":"sequence"')
       ? /"code":"SQLITE_(?:BUSY|ABORT)"/g

@@ -53,8 +53,7 @@ for (const isSecure of [false, true])
     assert.ok(!isDismissed(newer));
     await ask("/open");
     await until(() => isDismissed(newer));
-    // During a handshake, there is no way to tell it, and no need.
-    if (!isSecure) assert.ok(isDismissed(await ask("/late")));
+    assert.ok(isDismissed(await ask("/late")));
     assert.equal(heard.get(calling), "");
     assert.ok(!served.includes("/late"));
   });

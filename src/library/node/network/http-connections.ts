@@ -8,7 +8,7 @@ import { clearTimeout, setTimeout } from "../../../runtime/timers.js";
 /** How long requests that are running may take once the server is closed. */
 const CLOSE_MS = 1000;
 /** Closing a socket with unread data resets it, so a dismissed client gets this long to read its notice. */
-const LINGER_MS = 1000;
+const LINGER_MS = 10_000;
 const MAX_LINGERING = 1000;
 const REASON =
   "the port has too many connections, and has closed this one before reading a request: try again";
@@ -100,20 +100,22 @@ export class HttpConnections {
   #beginHttp(connection: Connection, socket: Socket): void {
     connection.http = socket;
     this.#byHttpSocket.set(socket, connection);
+    if (this.#lingering.has(connection)) socket.end(NOTICE);
   }
 
+  /** A TLS handshake goes on, because the client may already take it for complete, and be sending its request. */
   #dismiss(connection: Connection): void {
     const { tcp, http } = connection;
     this.#open.delete(connection);
     this.#idle.delete(connection);
-    if (!http?.writable || this.#lingering.size >= MAX_LINGERING) {
-      tcp.destroy();
-      return;
-    }
     this.#lingering.add(connection);
-    http.end(NOTICE);
+    if (http?.writable) http.end(NOTICE);
     const timer = setTimeout(() => tcp.destroy(), LINGER_MS);
     tcp.once("close", () => clearTimeout(timer));
+    if (this.#lingering.size <= MAX_LINGERING) return;
+    const oldest = this.#lingering.values().next().value!;
+    this.#lingering.delete(oldest);
+    oldest.tcp.destroy();
   }
 }
 

@@ -25,12 +25,14 @@ export class NotSent extends Error {
 export interface HttpRequest extends Pick<RequestOptions, "method" | "headers" | "signal" | "ca" | "agent"> {
   readonly body?: string;
   readonly connectMs: number;
+  /** Called once the request has a connection, new or reused. */
+  readonly onConnected?: (() => void) | undefined;
 }
 
 /** Resolves once the headers of the answer have arrived. */
 export async function sendRequest(
   url: URL,
-  { body, connectMs, ...options }: HttpRequest,
+  { body, connectMs, onConnected, ...options }: HttpRequest,
 ): Promise<IncomingMessage> {
   const isSecure = url.protocol === "https:";
   const request = (isSecure ? secureRequest : plainRequest)(url, options);
@@ -40,6 +42,7 @@ export async function sendRequest(
   const onConnect = (): void => {
     isConnected = true;
     clearTimeout(timer);
+    onConnected?.();
   };
   request.once("socket", (socket) => {
     if (request.reusedSocket) onConnect();
