@@ -29,7 +29,8 @@ export async function serveBesideSickMinority<Kind extends Machine>(
   subject: Subject<Kind>,
 ): Promise<LastingFault | null> {
   const { site, servers, leader, spare } = subject;
-  const { dice, log, settings } = site;
+  const { log, settings } = site;
+  const dice = site.dice.fork("sick minority");
   const fault = dice.choose("lastingFault", LASTING_FAULTS);
   const sick = new Set(
     Array.from({ length: spare }, () => (leader && dice.chance(0.5) ? leader : dice.pick(servers))),

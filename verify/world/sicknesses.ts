@@ -58,7 +58,8 @@ async function starve({ site, machine, isOver }: Patient): Promise<void> {
     if (life !== undefined) life.isPaused = true;
     await log.sleep(CPU_PERIOD_MS - CPU_QUOTA_MS);
     life?.resume();
-    hasRejoined ||= isLinkedToAll(site, machine);
+    // With `replaceAfterMs` it may be removed meanwhile, and exits as soon as it is connected and hears that.
+    hasRejoined ||= machine.process === null || isLinkedToAll(site, machine);
     if (!hasRejoined && log.now > end)
       log.violate(`slowRejoins: ${machine.name} has not connected to the others`);
   }
