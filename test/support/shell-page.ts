@@ -6,8 +6,8 @@ import { type StartOptions, start } from "./process.js";
 const COMMENT = / +# (.*)$/gm;
 const STOP_JOBS = "trap 'kill -9 $(jobs -p) 2> /dev/null || true' EXIT";
 
-/** Rejects if a command fails, unless its comment begins with `Error:`; then it must. */
-export async function followPage(t: TestContext, page: string, options: StartOptions): Promise<void> {
+/** Resolves with the output. Rejects if a command fails, unless its comment begins with `Error:`; then it must. */
+export async function followPage(t: TestContext, page: string, options: StartOptions): Promise<string> {
   const commands = page.replace(COMMENT, (_, text: string) =>
     text.startsWith("Error:") ? " && exit 1" : "",
   );
@@ -21,4 +21,5 @@ export async function followPage(t: TestContext, page: string, options: StartOpt
     assert.ok(rest.includes(text!), `"${text}" is missing, or too early, in:\n${shell.output}`);
     rest = rest.slice(rest.indexOf(text!) + text!.length);
   }
+  return shell.output;
 }

@@ -1,5 +1,6 @@
 // Follows one section of docs/undo.md in an empty directory, on free ports.
 
+import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { TestContext } from "node:test";
@@ -28,5 +29,6 @@ export async function followUndo(
     PROGRAM,
     PATH: `${folder}:${process.env.PATH}`,
   };
-  await followPage(t, commands, { env: { ...env, ...own }, cwd: folder });
+  const output = await followPage(t, commands, { env: { ...env, ...own }, cwd: folder });
+  assert.doesNotMatch(output, /of another cluster/);
 }

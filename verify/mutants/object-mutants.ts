@@ -212,6 +212,14 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     caughtBy: { search: "objects", scenario: "pausedMachine", check: "survivesPause" },
   },
   {
+    name: "objects once timed out",
+    what: "a call with once is refused for good after one timeout",
+    file: `${RUN}/calls.ts`,
+    find: "!isCurbedNow(run, id, command)",
+    replace: "false",
+    caughtBy: { search: "objects", scenario: "pausedMachine", check: "survivesPause" },
+  },
+  {
     name: "objects slow unreserved",
     what: "a leader that a slow command has deposed is overtaken by the next, again and again",
     file: RUNNER,

@@ -26,6 +26,10 @@ export async function pauseProvesNothing(cluster: Cluster, callers: Callers): Pr
     (first.isAnswered || (await callers.send(dice.pick(cluster.serving), first, { isPatient: true }))) &&
     model.pending.length === 0;
   await cluster.until(isDone, () => `survivesPause: the ${kind} of action ${first.action.id} never runs`);
+  demand(
+    first.executions.every(({ failure }) => failure === null),
+    () => `survivesPause: one pause has refused action ${first.action.id} for good`,
+  );
   // Without another leader, no run has had a time limit.
   if (PAUSED_RUNS.delete(log)) return;
   await cluster.whole();
