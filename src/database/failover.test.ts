@@ -9,11 +9,13 @@ import { WATCH_PATH } from "../sql/hrana/extensions.js";
 import { post } from "./border-for-tests.js";
 import { DatabaseClient } from "./client/database-client.js";
 import type { Exchange, Reply } from "./client/transport.js";
-import { onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
+import { onCluster, type SqlReplica } from "./cluster-for-tests.js";
 import { DatabasePortService } from "./replica/serving/port-service.js";
 
 const INSERT = "INSERT INTO t VALUES ('marked')";
 const READ = "SELECT 'marked'";
+/** Shorter than the timeouts of a replica. */
+const FAILOVER_TIMEOUT_MS = 1000;
 const LIMITS = { maxAnswerBytes: 1 << 20, maxStreams: 5 };
 
 /** Stands before the ports. `pass` gets the port's answer. */
@@ -48,7 +50,7 @@ function connect(cluster: PageCluster, replicas: readonly SqlReplica[], proxy: P
       },
       close() {},
     },
-    { urls, failoverTimeoutMs: TIMEOUTS.busyTimeoutMs, token: () => "" },
+    { urls, failoverTimeoutMs: FAILOVER_TIMEOUT_MS, token: () => "" },
   );
   return { database, client: new TestClient((path, body) => post(database.service, path, body)) };
 }
@@ -80,7 +82,7 @@ scene(
     await leader.client.execute(INSERT);
     await client.rows(READ);
     cluster.isolate(own.id);
-    await client.execute(INSERT);
+    await assert.doesNotReject(client.execute(INSERT));
     assert.equal(await countOn(leader), 2);
     cluster.heal();
   },
@@ -201,7 +203,7 @@ scene(
     }
     const stop = new AbortController();
     const waiting = firstResult(() => replyOf(502), stop.signal);
-    await cluster.sleep(4 * TIMEOUTS.busyTimeoutMs);
+    await cluster.sleep(4 * FAILOVER_TIMEOUT_MS);
     stop.abort();
     await assert.rejects(waiting, { name: "AbortError" });
   },

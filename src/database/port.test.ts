@@ -157,7 +157,7 @@ test("token memory: one whose answers fill the budget waits, and another token a
       // Nobody reads these answers, and in the end one is refused.
       while ((await analyst.service.answer("POST", "/v3/pipeline", body, undefined, true)).large);
       const refused = assert.rejects(analyst.client.rows(large), { code: "SQLITE_BUSY" });
-      for (const client of [shop.client, own.client]) await client.rows(large);
+      for (const client of [shop.client, own.client]) await assert.doesNotReject(client.rows(large));
       await refused;
     },
     { memory },
