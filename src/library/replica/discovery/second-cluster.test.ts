@@ -7,6 +7,7 @@ const card = (address: string, listed: string) => ({ address, listed: [...listed
 
 test("an address that DNS still lists after it has gone to another site is no evidence of a rival", () => {
   assert.equal(sharesList(card("a", "abx"), card("x", "xyz")), false);
+  assert.equal(sharesList(card("x", "xyz"), card("a", "abx")), false);
 });
 
 test("the same list, an overlapping one and a common seed are", () => {

@@ -14,13 +14,10 @@ export function areRivals(a: PeerInfo, b: PeerInfo): boolean {
   return a.clusterId !== b.clusterId || haveOtherFounders || shareOneId;
 }
 
-/** One stale DNS answer can put another site's process on the list. Its own list then has nothing else in common. */
-export function sharesList(own: PeerInfo, other: PeerInfo): boolean {
-  const { listed: ours = [] } = own;
-  const { listed: theirs = [own.address] } = other;
-  const isShared = (address: string): boolean => address === own.address || ours.includes(address);
-  const isOnlySeed = ours.length === 1 && theirs.length === 1;
-  return theirs.some((address) => isShared(address) && (address !== other.address || isOnlySeed));
+/** One stale DNS answer puts a process of one site on the list of another, so one common address proves nothing. */
+export function sharesList({ listed: ours = [] }: PeerInfo, { listed: theirs = [] }: PeerInfo): boolean {
+  const common = new Set(theirs.filter((address) => ours.includes(address))).size;
+  return common >= 2 || (common === 1 && new Set([...ours, ...theirs]).size === 1);
 }
 
 export function rivalsText(rivals: readonly KnownRival[], other: KnownRival): Words {
@@ -59,7 +56,11 @@ export function doubtAfterRestore(asked: readonly Asked[], own: PeerInfo, size: 
   const running = [...listed, ...peersIn(asked)].find((card) => isPeer(card) && card.running !== undefined);
   const answered = 1 + peersIn(asked).filter(isPeer).length;
   const silent = silentIn(asked);
-  if (running !== undefined) return rivalsText([running], own);
+  if (running !== undefined) {
+    return sharesList(own, running)
+      ? rivalsText([running], own)
+      : say`this ${REPLICA} was restored or imported, and waits because its list for discovery leads to ${named([running])}, which runs in another cluster: correct the list, or empty that ${REPLICA} if it belongs here`;
+  }
   let doubt: Words;
   if (silent.length > 0) doubt = `there is no answer from ${silent.join(", ")}`;
   else if (answered < size)
