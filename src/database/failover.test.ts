@@ -119,8 +119,8 @@ scene(
     for (const [statuses, ofWrite, ofRead] of [
       [[413, 431], "SQLITE_TOOBIG", "SQLITE_TOOBIG"],
       [[401, 403], "UNAUTHORIZED", "UNAUTHORIZED"],
-      [[301, 400, 404, 405, 501], "PROTO_ERROR", "PROTO_ERROR"],
-      [[200], "OUTCOME_UNKNOWN", "PROTO_ERROR"],
+      [[400, 501], "PROTO_ERROR", "PROTO_ERROR"],
+      [[200, 301, 404, 405], "OUTCOME_UNKNOWN", "PROTO_ERROR"],
       [[429], "ok", "ok"],
       [[408, 500, 502, 503, 504], "OUTCOME_UNKNOWN", "ok"],
     ] as const)

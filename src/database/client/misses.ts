@@ -68,8 +68,15 @@ const RULES: readonly Rule[] = [
   { statuses: [421, 425, 429], verdict: TURNED_AWAY, code: BUSY },
   // Some proxies give these after they have passed the request on.
   { statuses: [408, 499], verdict: LOST, code: BUSY },
-  // A proxy's error page for a replica that has died may be a redirect, or be missing.
-  { statuses: [3, 404], verdict: LOST, ifReplicaWorks: REFUSED, code: MISCONFIGURED, advice: CHECK_ROUTES },
+  // A proxy's error page for a replica that has died may be a redirect, be missing, or refuse a POST. Behind a load
+  // balancer, another replica then passes the probe.
+  {
+    statuses: [3, 404, 405],
+    verdict: LOST,
+    ifReplicaWorks: BROKEN,
+    code: MISCONFIGURED,
+    advice: CHECK_ROUTES,
+  },
   {
     statuses: [4, 501, 505],
     verdict: TURNED_AWAY,
@@ -88,10 +95,9 @@ export function missOfAnswer(url: string, status: number, json: Readonly<Record<
     (said === undefined || (said === json.code && message !== undefined)) &&
     (statuses?.some((each) => each === status || each === Math.floor(status / 100)) ?? true);
   const { said, verdict, ifReplicaWorks, code = said!, advice } = RULES.find(fits)!;
-  const body =
-    message === undefined
-      ? "a body that is not a database response"
-      : `the message "${message.slice(0, 200)}"`;
+  // Some gateways quote the header that they have refused.
+  const shown = message?.replace(/\bBearer[ =][^\s'"]+/gi, "Bearer ...").slice(0, 200);
+  const body = shown === undefined ? "a body that is not a database response" : `the message "${shown}"`;
   const ofOthers = `${url} returned HTTP status ${status} with ${body}${advice ? `: ${advice}` : ""}`;
   const text = said === undefined ? ofOthers : `${url}: ${message}`;
   const error = new SqlError(code, text);
