@@ -1,5 +1,4 @@
 // Warns, before anything is copied, if the backup is not of the cluster that gets its rows or keys.
-import { readFileSync } from "node:fs";
 import { text } from "node:stream/consumers";
 import { messageOf } from "../../base/thrown.js";
 import { marksOfBackup } from "../../library/node/backup/origin.js";
@@ -12,6 +11,7 @@ import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { OriginDefinition } from "../../transport/proto/gen/origin.js";
 import { type Connection, fail } from "../client/connection.js";
 import { CommandFailed } from "../failures.js";
+import type { Access } from "../sql/shell/run-shell.js";
 
 const TIMEOUT_MS = 10_000;
 
@@ -37,13 +37,13 @@ export async function marksInFile(file: string, reading: Reading): Promise<strin
   }
 }
 
-export async function marksOfDatabase(base: string, token: string, cacert?: string): Promise<string[]> {
+export async function marksOfDatabase(base: string, { token, ca }: Access): Promise<string[]> {
   try {
     const response = await sendRequest(new URL(`${base.replace(/\/$/, "")}${ORIGIN_PATH}`), {
       method: "GET",
       headers: { authorization: `Bearer ${token}` },
       signal: AbortSignal.timeout(TIMEOUT_MS),
-      ca: cacert ? readFileSync(cacert) : undefined,
+      ca,
       connectMs: TIMEOUT_MS,
     });
     const body = await text(response);

@@ -8,12 +8,10 @@ import { type Stage, StageLine } from "../client/stage-line.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { mended, readingOf, withSource } from "../snapshot/backup-source.js";
 import { openRestored } from "../sql/restore.js";
-import { givenSettings } from "../sql/server/settings.js";
 import { ShellError } from "../sql/shell/answers.js";
 import { Connection } from "../sql/shell/connection.js";
 import { withReplica } from "../sql/shell/run-shell.js";
 import { localTransport } from "../sql/shell/transport.js";
-import { readToken } from "../sql/token.js";
 import { copyKeys, type KeyOptions } from "./keys/copy-keys.js";
 import { marksInFile, marksOfDatabase, marksOfServer, originWarning } from "./origin.js";
 import { type Report, reportText } from "./report.js";
@@ -62,15 +60,13 @@ export async function runCopyBack(command: Command, backup: string): Promise<voi
         throw new UsageError(
           "--to must be a URL that begins with http:// or https://. A program gets one with database.listen()",
         );
-      const inspect = async (file: string): Promise<void> => {
-        const token = readToken(givenSettings(command).get("token-file")?.text);
-        await warnOfOrigin(file, await marksOfDatabase(to, token, flags.cacert));
-      };
-      await withReplica(command, to, new AbortController().signal, (live) =>
-        withRestored(command, backup, inspect, (old) =>
+      await withReplica(command, to, new AbortController().signal, (live, _greeting, access) => {
+        const inspect = async (file: string): Promise<void> =>
+          warnOfOrigin(file, await marksOfDatabase(to, access));
+        return withRestored(command, backup, inspect, (old) =>
           copyRows(old, live, { ...flags, tables, onProgress }).then(print),
-        ),
-      );
+        );
+      });
     } else
       throw new UsageError(
         "say what to copy: --to and --table for a database, or --prefix for the etcd server",

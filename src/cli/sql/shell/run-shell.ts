@@ -28,6 +28,12 @@ interface Flags {
 
 type Use = (connection: Connection, greeting: string) => Promise<void>;
 
+/** The files with these may be pipes, which can be read only once. */
+export interface Access {
+  readonly token: string;
+  readonly ca: Buffer | undefined;
+}
+
 /** How long it may take to end in good order after a signal. */
 const GRACE_MS = 3000;
 
@@ -81,7 +87,7 @@ export async function withReplica(
   command: Command,
   text: string,
   stop: AbortSignal,
-  use: Use,
+  use: (connection: Connection, greeting: string, access: Access) => Promise<void>,
 ): Promise<void> {
   const url = URL.canParse(text) ? new URL(text) : null;
   if (url === null || url.href !== url.origin + url.pathname)
@@ -94,7 +100,7 @@ export async function withReplica(
   const connection = new Connection(httpTransport(url, token, ca), url.href.replace(/\/$/, ""));
   // With a wrong URL or token, no statement is in doubt, and nobody types one in vain.
   await connection.check(stop);
-  await use(connection, `Connected to ${url.origin}.`);
+  await use(connection, `Connected to ${url.origin}.`, { token, ca });
 }
 
 /** The statements run on a temporary copy, so nothing can change the backup. */

@@ -58,12 +58,16 @@ function isSame(a: string, b: string): boolean {
 
 async function columnsOf(read: Read, table: string): Promise<Column[]> {
   const rows = await read(
-    `SELECT name, type, "notnull", hidden FROM pragma_table_xinfo(${literal(table)}) WHERE hidden <> 1`,
+    `SELECT name, type, "notnull", hidden, (SELECT max(strict) FROM pragma_table_list(${literal(table)}))
+    FROM pragma_table_xinfo(${literal(table)}) WHERE hidden <> 1`,
   );
-  return (rows as [string, string, bigint, bigint][]).map(([name, type, notNull, hidden]) => ({
-    name,
-    type,
-    isNotNull: notNull === 1n,
-    isGenerated: hidden !== 0n,
-  }));
+  return (rows as [string, string, bigint, bigint, bigint][]).map(
+    ([name, type, notNull, hidden, strict]) => ({
+      name,
+      type,
+      isNotNull: notNull === 1n,
+      isGenerated: hidden !== 0n,
+      isStrict: strict === 1n,
+    }),
+  );
 }

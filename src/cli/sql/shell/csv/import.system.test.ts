@@ -92,6 +92,8 @@ test("a mistake names its line and the way out, and leaves no row", async () => 
     ["code\n9007199254740993", /cannot keep so many digits/, "", "code REAL"],
     ["sum\n1234567890.123456789012", /cannot keep so many digits/, "", "sum DECIMAL(38, 18)"],
     ["code\n01234", /store that as a number/, "", "code STRING"],
+    ["version\n1.10", /store that as a number/, "", "version STRING"],
+    ["code\n007", /store that as a number/, "", "code ANY"],
     ["a;1,5\nb;2,5", /could be separated by "," or ";".*--separator/, "--no-header"],
     [
       "id,boss\n1,2\n2,3",

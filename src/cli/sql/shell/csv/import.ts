@@ -42,8 +42,8 @@ export async function importCsv(host: ImportHost, args: readonly string[]): Prom
     try {
       await host.inTransaction(async () => {
         const target = await prepareTarget(read, options, first.value);
-        await withForwardReferences(read, table, async () => {
-          const count = await insertAll(host, options, target, csv, first.value);
+        await withForwardReferences(read, table, async (speedUp) => {
+          const count = await insertAll(host, options, target, csv, first.value, speedUp);
           summary = `(${counted(count, "row")} imported into ${target.isNew ? "the new table " : ""}${table})`;
         });
       });
@@ -66,6 +66,7 @@ async function insertAll(
   target: Target,
   { separator, records }: CsvFile,
   first: CsvRecord,
+  onLongFile: () => Promise<void>,
 ): Promise<number> {
   const { file, table } = options;
   const names = target.columns.flatMap((column) =>
@@ -82,6 +83,7 @@ async function insertAll(
     count += 1;
     length += row.values.length;
     if (length < INSERT_LENGTH && rows.length < INSERT_ROWS) continue;
+    if (count === rows.length) await onLongFile();
     await insert(host, start, rows.splice(0), file);
     length = 0;
   }

@@ -27,6 +27,12 @@ export function isExact(number: string): boolean {
   return BigInt.asIntN(64, value) === value;
 }
 
+/** Whether the number would read back as this very text, unlike `007`, `1.10` or `1e3`. */
+export function isPrintedAlike(number: string): boolean {
+  const printed = WHOLE.test(number) ? BigInt(number) : Number(number);
+  return isExact(number) && !/e/i.test(number) && String(printed) === number;
+}
+
 /** A float may round a fraction, since that is what its type is for. But the digits of a whole number may be a code. */
 export function fitsFloat(number: string): boolean {
   return WHOLE.test(number) ? isExactFloat(number) : Number.isFinite(Number(number)) || INFINITY.test(number);

@@ -4,25 +4,37 @@ import { quoted } from "../../../../sql/text/quoted.js";
 import { literal } from "../literals.js";
 import type { Read } from "../table-rows.js";
 
-/** Runs `insert` in the open transaction. */
+/** Runs `insert` in the open transaction. It awaits `speedUp` once it knows that the file is long. */
 export async function withForwardReferences(
   read: Read,
   table: string,
-  insert: () => Promise<void>,
+  insert: (speedUp: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const keys = await read(
     `SELECT json_group_array("from" ORDER BY seq) FROM pragma_foreign_key_list(${literal(table)})
     WHERE "table" = ${literal(table)} COLLATE NOCASE GROUP BY id`,
   );
-  if (keys.length === 0) return insert();
+  if (keys.length === 0) return insert(async () => {});
   // It ends with the transaction. Turning it off earlier would make SQLite forget the violations.
   await read("PRAGMA defer_foreign_keys = ON");
+  const indexes: string[] = [];
   // While a parent is missing, SQLite searches for the children of every new row.
-  const indexes = keys.map(([columns], i) => ({ name: `_synod_import_${i}`, columns: namesIn(columns) }));
-  for (const { name, columns } of indexes)
-    await read(`CREATE INDEX ${name} ON ${quoted(table)} (${columns.map(quoted)})`);
-  await insert();
-  for (const { name } of indexes) await read(`DROP INDEX ${name}`);
+  await insert(async () => {
+    for (const columns of keys.map(([json]) => namesIn(json))) {
+      if (await hasIndexOn(read, table, columns[0]!)) continue;
+      indexes.push(`_synod_import_${indexes.length}`);
+      await read(`CREATE INDEX ${indexes.at(-1)} ON ${quoted(table)} (${columns.map(quoted)})`);
+    }
+  });
+  for (const name of indexes) await read(`DROP INDEX ${name}`);
+}
+
+async function hasIndexOn(read: Read, table: string, column: string): Promise<boolean> {
+  const found = await read(
+    `SELECT 1 FROM pragma_index_list(${literal(table)}) AS list, pragma_index_info(list.name) AS part
+    WHERE NOT partial AND seqno = 0 AND part.name = ${literal(column)} COLLATE NOCASE`,
+  );
+  return found.length > 0;
 }
 
 /** Describes the last row of the table that lacks a parent. Null if there is none. */

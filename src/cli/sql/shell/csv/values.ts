@@ -3,7 +3,7 @@
 
 import { ShellError } from "../answers.js";
 import { literal } from "../literals.js";
-import { fitsFloat, isExact, NUMBER, numberIn } from "./numbers.js";
+import { fitsFloat, isExact, isPrintedAlike, NUMBER, numberIn } from "./numbers.js";
 import type { ImportOptions } from "./options.js";
 import { timeIn } from "./times.js";
 
@@ -13,6 +13,8 @@ export interface Column {
   readonly type: string;
   readonly isNotNull: boolean;
   readonly isGenerated: boolean;
+  /** Whether its table is STRICT. */
+  readonly isStrict: boolean;
 }
 
 /** Returns an SQL literal, or throws a `ShellError`. */
@@ -24,12 +26,10 @@ type Decimal = ImportOptions["decimal"];
 const ROUNDED = /E\+\d+$/;
 const FLOAT_TYPE = /REAL|FLOA|DOUB/i;
 /** In a column of any other type, such as UUID or STRING, SQLite turns a text that looks like a number into one. */
-const KEEPS_TEXT = /^$|^ANY$|CHAR|CLOB|TEXT/i;
-/** Such a text would lose its zeros or its plus, or is a code with an E. */
-const LIKE_A_CODE = /^\+|^-?0\d|e/i;
+const KEEPS_TEXT = /^$|CHAR|CLOB|TEXT/i;
 
 export function converterFor(
-  { name, type, isNotNull }: Column,
+  { name, type, isNotNull, isStrict }: Column,
   decimal: Decimal,
   separator: string,
 ): Convert {
@@ -71,10 +71,12 @@ export function converterFor(
     );
     return (field) => (field === "" ? "X''" : fromHex(field));
   }
-  const keepsText = KEEPS_TEXT.test(type);
+  const keepsText = KEEPS_TEXT.test(type) || (isStrict && /^ANY$/i.test(type));
+  // An amount is meant as a number, so 12.50 may read back as 12.5.
+  const readsBack = /MONEY|CURRENCY/i.test(type) ? isExact : isPrintedAlike;
   return (field) => {
     const text = field?.trim() ?? "";
-    if (!keepsText && NUMBER.test(text) && (LIKE_A_CODE.test(text) || !isExact(text)))
+    if (!keepsText && NUMBER.test(text) && !readsBack(text))
       throw refusal(text, "makes SQLite store that as a number, which reads differently: use a TEXT column");
     return literal(field ?? (isNotNull ? "" : null));
   };
