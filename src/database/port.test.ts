@@ -146,6 +146,15 @@ test("token workers: one that has taken all readers leaves some to each other, a
     await reports;
   }));
 
+test("reports with temporary tables leave a worker to writes", () =>
+  onCluster(async ({ sessions }) => {
+    const { threads } = sessions.context;
+    const homes = Array.from({ length: 8 }, () => threads.takeHome(null));
+    const writer = threads.takeWriter(null);
+    assert.deepEqual([new Set(homes).size, homes.includes(writer)], [3, false]);
+    for (const thread of [...homes, writer]) threads.release(thread);
+  }));
+
 test("token memory: one whose answers fill the budget waits, and another token and the program go on", () => {
   const memory = new MemoryBudget(8 << 20);
   const large = "SELECT randomblob(500000)";

@@ -47,6 +47,7 @@ test("all threads of a database follow the time zone", async (t) => {
     process.env.TZ = zone;
     assert.deepEqual(await client.rows(`INSERT INTO t VALUES (${local}) RETURNING at`), [[expected]]);
     assert.deepEqual(await client.rows(`SELECT ${local}`), [[expected]]);
-    assert.equal(database.connectSync().prepare(`SELECT ${local}`).pluck().get(), expected);
+    const query = database.connectSync().prepare(`SELECT ${local}`).pluck();
+    assert.deepEqual([...query.iterate(), query.get()], [expected, expected]);
   }
 });

@@ -231,6 +231,7 @@ export class Connection {
     const step = (): boolean =>
       orThrow(this.#forClient({ facts, conditions, prepared, reason: null }, () => prepared.step()));
     this.#openQuery = prepared;
+    this.handle.engine.instance.localTime.forgetZone();
     // SQLite may compile it again in the first step.
     return {
       prepared,

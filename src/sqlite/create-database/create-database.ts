@@ -1,8 +1,9 @@
 // `createDatabase`: a replica whose log has SQL, and which libSQL's clients can talk to.
 
+/// <reference lib="esnext.disposable" preserve="true" />
+
 import { checkKnown } from "../../base/known-options.js";
 import { MAX_TIMER_MS } from "../../base/timer-limit.js";
-/// <reference lib="esnext.disposable" preserve="true" />
 import { withAbsolutePaths } from "../../library/for-products/files.js";
 import {
   checkReplica,

@@ -486,7 +486,7 @@ export class Session implements Killable {
     try {
       if (!context.replica.isTimeReady) await context.untilTimeIsReady();
       const done = await (this.#home !== null || createsTemporary
-        ? readOn(context, context.threads.takeWriter(this.#home), read)
+        ? readOn(context, context.threads.takeHome(this.#home), read)
         : readAnywhere(context, read));
       if (done.result.needsLock) return done.result;
       if (this.#endTurn === null && this.#keepsTurn(done.result.values)) await this.#takeTurn();

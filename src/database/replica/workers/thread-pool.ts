@@ -58,10 +58,15 @@ export class ThreadPool {
     return thread;
   }
 
+  /** The same for a read with temporary objects. Such reads may run for long, so they leave one worker to writes. */
+  takeHome(home: Thread | null): Thread {
+    const loaded = this.#writers.filter((thread) => thread.isAlive && loadOf(thread) > 0).sort(byLoad);
+    return this.takeWriter(home ?? loaded.at(1 - MOST_WRITERS) ?? null);
+  }
+
   #quietestWriter(): Thread {
-    const loadOf = ({ users, tenants }: Thread): number => users + tenants.size;
     this.#writers = this.#writers.filter(({ isAlive }) => isAlive);
-    const [quietest] = this.#writers.toSorted((a, b) => loadOf(a) - loadOf(b));
+    const [quietest] = this.#writers.toSorted(byLoad);
     if (quietest !== undefined && (loadOf(quietest) === 0 || this.#writers.length === MOST_WRITERS))
       return quietest;
     return this.#start(this.#writers);
@@ -211,4 +216,12 @@ function endIfBloated(thread: Thread): void {
 
 function closed(): SqlError {
   return new SqlError("CLOSED", "the database is closed");
+}
+
+function loadOf({ users, tenants }: Thread): number {
+  return users + tenants.size;
+}
+
+function byLoad(a: Thread, b: Thread): number {
+  return loadOf(a) - loadOf(b);
 }

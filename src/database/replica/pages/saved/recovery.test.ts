@@ -15,8 +15,10 @@ async function isSetAside(files: Partial<Record<FileKind, Uint8Array>>): Promise
   const disk = new MemoryFolder();
   for (const [kind, bytes] of Object.entries(files))
     await (await disk.open(nameOf(1, kind as FileKind))).write(0, bytes!);
-  await recover(disk, PAGE_SIZES, assert.fail);
-  return (await disk.list()).includes(DAMAGED_NAME);
+  for (let start = 0; start < 2; start += 1) await recover(disk, PAGE_SIZES, assert.fail);
+  const names = await disk.list();
+  assert.ok(names.includes(DAMAGED_NAME) || names.includes("state-1.unsaved"), "the pages are kept");
+  return names.includes(DAMAGED_NAME);
 }
 
 test("a first save that was interrupted is no damage", async () => {

@@ -37,7 +37,10 @@ export async function recover(
       found = hasHeads ? await load(generation, sizes) : null;
       if (found !== null) break;
       if (numbers.length > 1 || (await isEmpty(generation))) continue;
-      if (hasSums && hasHeads && (await hasNoChecksums(generation))) continue;
+      if (hasSums && hasHeads && (await hasNoChecksums(generation))) {
+        await disk.rename(nameOf(number, "pages"), unsavedName(number));
+        continue;
+      }
       // Both heads are lost, and nothing else here has the rows.
       if (names.includes(DAMAGED_NAME)) await disk.rename(DAMAGED_NAME, EARLIER_NAME);
       await setAside(generation);
@@ -54,7 +57,9 @@ export async function recover(
   try {
     const left = await disk.list();
     const isKept = (number: number): boolean =>
-      found === null && left.includes(DAMAGED_NAME) && !left.includes(nameOf(number, "pages"));
+      found === null &&
+      [DAMAGED_NAME, unsavedName(number)].some((name) => left.includes(name)) &&
+      !left.includes(nameOf(number, "pages"));
     // Pages go last, or a crash would leave what looks like the rest of a damaged state.
     for (const name of left.toSorted((a, b) => Number(a.endsWith(".pages")) - Number(b.endsWith(".pages")))) {
       const number = generationOf(name);
@@ -91,7 +96,12 @@ async function isEmpty(generation: Generation): Promise<boolean> {
   return (await (await generation.file("pages")).size()) === 0;
 }
 
-/** A save writes them last, so the first one was interrupted, and the log still has everything. */
+/** The pages of a first save that seems interrupted. They stay until the next save, in case the log lacks them. */
+function unsavedName(number: number): string {
+  return `state-${number}.unsaved`;
+}
+
+/** A save writes them last, so the first one was interrupted, or three files were wiped together. */
 async function hasNoChecksums(generation: Generation): Promise<boolean> {
   const sums = await generation.file("sums");
   const firstSheet = new Uint8Array(Math.min(await sums.size(), BLOCK_BYTES));
