@@ -109,8 +109,8 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     name: "client error page",
     what: "a proxy's 404 for a replica that has died is taken as proof that nothing has run",
     file: MISSES,
-    find: "[3, 404, 405], verdict: LOST",
-    replace: "[3, 404, 405], verdict: TURNED_AWAY",
+    find: "[3, 404, 405]",
+    replace: "[3]",
     caughtBy: IN_FAILOVER,
   },
   {

@@ -56,10 +56,12 @@ export function doubtAfterRestore(asked: readonly Asked[], own: PeerInfo, size: 
   const running = [...listed, ...peersIn(asked)].find((card) => isPeer(card) && card.running !== undefined);
   const answered = 1 + peersIn(asked).filter(isPeer).length;
   const silent = silentIn(asked);
+  if (running !== undefined && sharesList(own, running)) return rivalsText([running], own);
   if (running !== undefined) {
-    return sharesList(own, running)
-      ? rivalsText([running], own)
-      : say`this ${REPLICA} was restored or imported, and waits because its list for discovery leads to ${named([running])}, which runs in another cluster: correct the list, or empty that ${REPLICA} if it belongs here`;
+    return new Sentence([
+      say`this ${REPLICA} was restored or imported, and waits because its list for discovery leads to ${named([running])}, `,
+      say`which runs in another cluster: correct the list, or empty that ${REPLICA} if it belongs here`,
+    ]);
   }
   let doubt: Words;
   if (silent.length > 0) doubt = `there is no answer from ${silent.join(", ")}`;
