@@ -1,5 +1,6 @@
 // The scheduled backups of a replica in an embedding program. They are plain snapshots, and their problems are faults.
 import type { Replica } from "../replica/replica.js";
+import { WitnessMachine } from "../replica/state/witness-machine.js";
 import type { BackupMedium } from "./backup/medium.js";
 import { NodeMedium } from "./backup/medium.js";
 import type { BackupFormat, BackupOwner, BackupPlan } from "./backup/plan.js";
@@ -48,8 +49,8 @@ export function embeddedBackups<C, R, Q, A>(
   let backups: ScheduledBackups | undefined;
   let isStopped = false;
   const warn = (text: string): void => replica.report(text);
-  const isWitness = (): boolean =>
-    replica.members().some((one) => one.id === replica.options.id && one.isWitness);
+  // The roster of a new witness does not list it yet.
+  const isWitness = (): boolean => replica.hasMachine && replica.machine instanceof WitnessMachine;
   // Before the first command there is no snapshot, and no backup is overdue.
   const hasState = (): boolean => replica.firstDiskIds !== null && replica.status().appliedUpTo > 0;
   const begin = (): void => {
