@@ -47,7 +47,6 @@ const COMMON = [
   "an endless command is refused",
   "an endless command freezes a node",
   "calls go on after an endless one",
-  "a command survives a pause of its machine",
   "a leader puts its migrations in force early",
   "a field is renamed under load",
   "a migration that is merged late is refused",
@@ -63,6 +62,7 @@ const COMMON = [
 export const SITUATIONS = [
   ...ARCHIVE_SITUATIONS,
   ...COMMON,
+  "a command survives a pause of its machine",
   "an error keeps its class",
   "a node installs a snapshot",
   "a node is added and another is removed",
@@ -70,7 +70,8 @@ export const SITUATIONS = [
 ] as const;
 
 export const SHARD_SITUATIONS = [
-  ...COMMON,
+  // The search `shard-trials` has a scenario for this one.
+  ...COMMON.filter((situation) => situation !== "a minority stays short of CPU"),
   "a message arrives at another shard",
   "a message arrives twice at another shard",
   "a copy is sent a snapshot",

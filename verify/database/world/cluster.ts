@@ -155,10 +155,12 @@ export class DatabaseCluster {
     const failed = new Promise<never>((_, reject) => {
       this.#fail = reject;
     });
+    process.on("unhandledRejection", this.#fail);
     try {
       await this.time.answer(Promise.race([failed, this.#form(whileForming).then(work)]));
     } finally {
       for (const machine of this.#all) machine.stop(false);
+      process.off("unhandledRejection", this.#fail);
     }
   }
 

@@ -120,7 +120,15 @@ export const SHARD_SCENARIOS: Scenarios = eachWith(
       aimsAtMove: true,
       savesStopped: true,
     },
-    frozenLeader: { ...TRIALS.frozenLeader, ...MANY_CHANGES, ...LONG_FAULTS, fault: "pause" },
+    frozenLeader: {
+      ...TRIALS.frozenLeader,
+      ...MANY_CHANGES,
+      ...LONG_FAULTS,
+      nodes: 4,
+      shards: 6,
+      change: "drain",
+      fault: "pause",
+    },
     fullLeader: { ...TRIALS.fullLeader, shardFaults: 3, shardFault: "full", failingStatement: "COMMIT" },
     fullFollower: {
       ...TRIALS.fullFollower,
