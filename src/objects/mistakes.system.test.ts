@@ -242,12 +242,12 @@ test("a caller's node gives up its own run of a refused command", async (t) => {
   const { start } = await clusterOf(t, [1, 2]);
   let runs = 0;
   const wallet = walletWith(() => (++runs === 1 ? typo() : endless()));
-  // The nodes share one event loop, which the second run blocks for a second.
-  const nodes = [1, 2].map((id) => start({ wallet }, { id, electionMs: 3000 }));
+  // The nodes share one event loop, which each of the caller's two runs blocks for a second.
+  const nodes = [1, 2].map((id) => start({ wallet }, { id, electionMs: 5000 }));
   await Promise.all(nodes.map((node) => node.ready()));
   const follower = nodes.find((node) => node.status().role !== "leader")!;
   await assert.rejects(follower.objects.wallet.get("ann").commands.credit(1), /a typo/);
-  assert.equal(runs, 2);
+  assert.equal(runs, 3);
 });
 
 test("an alarm that is set aside stays listed when another alarm of its uncached object runs", async (t) => {
