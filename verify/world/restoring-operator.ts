@@ -285,7 +285,7 @@ class RestoringOperator<Kind extends Machine> {
     }
   }
 
-  /** Whether it was restored, or has joined one that was. */
+  /** Whether the machine was restored from a backup, or has joined a restored machine. */
   #isOfCopy(machine: Kind): boolean {
     return this.#copies.has(machine) || (originOf(machine) ?? this.#origin) !== this.#origin;
   }

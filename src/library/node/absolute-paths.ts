@@ -1,5 +1,5 @@
 // Makes the paths in a program's options absolute. Most are used only later, or again and again, and the program may
-// change its working directory meanwhile. Invalid values are left as they are, for the checks of the options.
+// change its working directory meanwhile. Invalid values are left unchanged, so that validation reports them.
 import { resolve } from "node:path";
 import { withAbsolutePemPaths } from "../../transport/tls/pem-source.js";
 import { isPlain } from "../machine/plain.js";

@@ -1,6 +1,7 @@
 // Decides when the body of a large request may be read, which counts toward the budget for answers from then on.
-// Rules: a request waits while it would make memory scarce; but each token may have one that does, so that the largest
-// fits and no token shuts out the others; and so may the holder of the write lock, for which the others may be waiting.
+// Rules: a request waits if reading it would make memory scarce. Each token is allowed one exception at a time, so that
+// the largest request fits and no token shuts out the others. The holder of the write lock is allowed one too, because
+// the others may be waiting for it.
 
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Timers } from "../../base/clock.js";

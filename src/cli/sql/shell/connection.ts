@@ -130,7 +130,7 @@ export class Connection {
     } else this.transaction ??= kindOf(sql) === "beginReadOnly" ? "readOnly" : "writing";
   }
 
-  /** For a request that has got no results. */
+  /** The error to show for a request that returned no results. */
   #errorOf({ code, message }: SqlError, statements: readonly Statement[], signal: AbortSignal): ShellError {
     if (code === "OUTCOME_UNKNOWN") {
       // The client cannot know that these change only the stream, which is gone.

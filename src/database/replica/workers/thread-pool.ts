@@ -153,7 +153,7 @@ export class ThreadPool {
     }
   }
 
-  /** The waiting reads of the owner with the fewest readers, or among equals of the one that has waited longest. */
+  /** The waiting reads of the owner with the fewest readers. A tie goes to the owner that has waited longest. */
   #nextInLine(): WaitingRead[] {
     const order = ([a]: WaitingRead[], [b]: WaitingRead[]): number =>
       this.#readersOf(a!.owner) - this.#readersOf(b!.owner) || a!.since - b!.since;
