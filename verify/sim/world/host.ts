@@ -233,7 +233,11 @@ export class Host {
         };
         const machine = await KvMachine.open(store, sizes === null ? usual : drawStoreSizes(sizes));
         const watched = new WatchedMachine(machine, this.id, executions, isVolatile, {
-          onUse: () => life.mayAnswer(),
+          onUse: () => {
+            life.mayAnswer();
+            // A tiny queue is refilled from the log after almost every command, which begins with a promise.
+            if (sizes !== null) queue.isStirred = true;
+          },
           onRestored: () => this.onRestored(),
           wrongly: (slot) => rot.timesOf(this.id, slot),
         });
