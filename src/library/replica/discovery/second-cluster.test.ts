@@ -16,3 +16,10 @@ test("the same list, an overlapping one and a common seed are", () => {
   assert.equal(sharesList(card("b", "a"), card("a", "a")), true);
   assert.equal(sharesList(card("a", "a"), card("b", "a")), true);
 });
+
+test("so are lists of only the others, and a list that an operator has cut down to its own member", () => {
+  assert.equal(sharesList(card("a", "bc"), card("b", "ac")), true);
+  assert.equal(sharesList(card("a", "b"), card("b", "a")), true);
+  assert.equal(sharesList(card("a", "a"), card("b", "abc")), true);
+  assert.equal(sharesList(card("b", "abc"), card("a", "a")), true);
+});

@@ -14,10 +14,18 @@ export function areRivals(a: PeerInfo, b: PeerInfo): boolean {
   return a.clusterId !== b.clusterId || haveOtherFounders || shareOneId;
 }
 
-/** One stale DNS answer puts a process of one site on the list of another, so one common address proves nothing. */
-export function sharesList({ listed: ours = [] }: PeerInfo, { listed: theirs = [] }: PeerInfo): boolean {
-  const common = new Set(theirs.filter((address) => ours.includes(address))).size;
-  return common >= 2 || (common === 1 && new Set([...ours, ...theirs]).size === 1);
+/**
+ * One stale DNS answer puts a process of one site on the list of another, so one common address proves nothing, unless
+ * a list has no other. A process need not list itself.
+ */
+export function sharesList(a: PeerInfo, b: PeerInfo): boolean {
+  const ours = new Set([a.address, ...(a.listed ?? [])]);
+  const common = new Set([b.address, ...(b.listed ?? [])].filter((address) => ours.has(address)));
+  return common.size >= 2 || isPartOf(a, b) || isPartOf(b, a);
+}
+
+function isPartOf({ listed: part = [] }: PeerInfo, { listed: whole = [] }: PeerInfo): boolean {
+  return part.length > 0 && part.every((address) => whole.includes(address));
 }
 
 export function rivalsText(rivals: readonly KnownRival[], other: KnownRival): Words {
