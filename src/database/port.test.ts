@@ -155,6 +155,15 @@ test("reports with temporary tables leave a worker to writes", () =>
     for (const thread of [...homes, writer]) threads.release(thread);
   }));
 
+test("nor do they join the worker of an open transaction", () =>
+  onCluster(async ({ sessions }) => {
+    const { threads } = sessions.context;
+    const writer = threads.takeWriter(null);
+    const homes = Array.from({ length: 8 }, () => threads.takeHome(null));
+    assert.deepEqual([new Set(homes).size, homes.includes(writer)], [3, false]);
+    for (const thread of [...homes, writer]) threads.release(thread);
+  }));
+
 test("token memory: one whose answers fill the budget waits, and another token and the program go on", () => {
   const memory = new MemoryBudget(8 << 20);
   const large = "SELECT randomblob(500000)";

@@ -4,6 +4,8 @@ import { test } from "node:test";
 import { missOfAnswer } from "./misses.js";
 
 test("a token that a gateway quotes stays out of the error", () => {
-  const { error } = missOfAnswer("http://r1", 403, { message: "invalid header: 'Bearer 0123abcd'" });
-  assert.match(error.message, /invalid header: 'Bearer \.\.\.'/);
+  for (const code of [undefined, "UNAUTHORIZED"]) {
+    const { error } = missOfAnswer("http://r1", 403, { code, message: "invalid header: 'Bearer 0123abcd'" });
+    assert.match(error.message, /invalid header: 'Bearer \.\.\.'/);
+  }
 });

@@ -90,13 +90,16 @@ const RULES: readonly Rule[] = [
 
 /** `json` is the body, or empty if that is not a JSON object. */
 export function missOfAnswer(url: string, status: number, json: Readonly<Record<string, unknown>>): Miss {
-  const message = typeof json.message === "string" ? json.message : undefined;
+  // Some gateways quote the header that they have refused.
+  const message =
+    typeof json.message === "string"
+      ? json.message.replace(/\bBearer[ =][^\s'"]+/gi, "Bearer ...")
+      : undefined;
   const fits = ({ said, statuses }: Rule): boolean =>
     (said === undefined || (said === json.code && message !== undefined)) &&
     (statuses?.some((each) => each === status || each === Math.floor(status / 100)) ?? true);
   const { said, verdict, ifReplicaWorks, code = said!, advice } = RULES.find(fits)!;
-  // Some gateways quote the header that they have refused.
-  const shown = message?.replace(/\bBearer[ =][^\s'"]+/gi, "Bearer ...").slice(0, 200);
+  const shown = message?.slice(0, 200);
   const body = shown === undefined ? "a body that is not a database response" : `the message "${shown}"`;
   const ofOthers = `${url} returned HTTP status ${status} with ${body}${advice ? `: ${advice}` : ""}`;
   const text = said === undefined ? ofOthers : `${url}: ${message}`;

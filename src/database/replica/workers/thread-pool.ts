@@ -32,6 +32,8 @@ export class ThreadPool {
   readonly #owners = new Map<Thread, string>();
   /** Only these workers keep connections for streams. There are at most `MOST_WRITERS`, and some may have ended. */
   #writers: Thread[] = [];
+  /** This one of them has got the latest write that had no home. It is null once a read has taken it. */
+  #latestWriter: Thread | null = null;
   /** The reads that wait for a reader, by owner and oldest first. No list is empty, and streams are limited. */
   readonly #waiting = new Map<string, WaitingRead[]>();
   /** The timer is set whenever reads wait. It rejects those that are late or abandoned, and tries the rest again. */
@@ -54,14 +56,21 @@ export class ThreadPool {
   /** A worker that may keep connections: `home`, or else the one with the least other work. `release` it. */
   takeWriter(home: Thread | null): Thread {
     const thread = home ?? this.#quietestWriter();
+    if (home === null) this.#latestWriter = thread;
     thread.users += 1;
     return thread;
   }
 
   /** The same for a read with temporary objects. Such reads may run for long, so they leave one worker to writes. */
   takeHome(home: Thread | null): Thread {
-    const loaded = this.#writers.filter((thread) => thread.isAlive && loadOf(thread) > 0).sort(byLoad);
-    return this.takeWriter(home ?? loaded.at(1 - MOST_WRITERS) ?? null);
+    const homes = this.#writers.filter((thread) => thread.isAlive && this.#isHome(thread)).sort(byLoad);
+    const thread = home ?? homes.at(1 - MOST_WRITERS) ?? this.#quietestWriter();
+    if (thread === this.#latestWriter) this.#latestWriter = null;
+    return this.takeWriter(thread);
+  }
+
+  #isHome(thread: Thread): boolean {
+    return thread.tenants.size > 0 || (thread.users > 0 && thread !== this.#latestWriter);
   }
 
   #quietestWriter(): Thread {
