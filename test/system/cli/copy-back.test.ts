@@ -39,6 +39,19 @@ test("only --apply writes, keys stay text, and wrong flags are refused", async (
   assert.deepEqual(JSON.parse(await sql([url, "--json", "SELECT * FROM t"])), [{ id: 2 }]);
 });
 
+test("the token file may be a pipe, which can be read only once", async () => {
+  const url = await loneSqlServer();
+  const backup = join(scratchFolder(), "backup");
+  await sql([url, "CREATE TABLE t (id PRIMARY KEY); INSERT INTO t VALUES (1)"]);
+  writeFileSync(backup, Buffer.from(await (await fetch(`${url}/backup`, WITH_TOKEN)).arrayBuffer()));
+  await sql([url, "DELETE FROM t"]);
+  const command = [process.execPath, PROGRAM, "snapshot", "copy-back", backup, "--to", url, "--table", "t"];
+  const script = 'echo "$0" | "$@" --token-file /dev/stdin';
+  const { status, stdout, stderr } = await run("sh", ["-c", script, SQL_ENV.SYNOD_TOKEN, ...command]);
+  assert.equal(status, 0, stderr);
+  assert.match(stdout, /^t: 1 row to copy/);
+});
+
 test("the first line says that the backup is of another database with the same settings", async () => {
   const [source, other] = await Promise.all([loneSqlServer(), loneSqlServer()]);
   const backup = join(scratchFolder(), "backup");

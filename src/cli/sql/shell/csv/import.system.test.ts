@@ -128,10 +128,10 @@ test("times and numbers read back as they were written", async () => {
   assert.deepEqual(await connection.rows({ sql: "SELECT DISTINCT datetime(at, 'auto') FROM t" }, signal), [
     ["2027-01-31 14:02:59"],
   ]);
-  const columns = "a NUMERIC, b REAL, c BOOLEAN, d MONEY, e TIME";
+  const columns = "a NUMERIC, b REAL, c BOOLEAN, d MONEY, e TIME, f DEC(10,2)";
   assert.deepEqual(
-    await imported("a,b,c,d,e\n0.30000000000000004,0.33333333333333333333,f,1.50,14:02", "", columns),
-    [[0.1 + 0.2, 1 / 3, 0n, 1.5, "14:02"]],
+    await imported("a,b,c,d,e,f\n0.30000000000000004,0.33333333333333333333,f,1.50,14:02,12.50", "", columns),
+    [[0.1 + 0.2, 1 / 3, 0n, 1.5, "14:02", 12.5]],
   );
 });
 
@@ -145,6 +145,31 @@ test("a row may refer to one that comes many statements later", async () => {
   const columns = "id INTEGER PRIMARY KEY, boss INTEGER REFERENCES T";
   assert.equal((await imported(`id,boss\n${staff.join("\n")}`, "", columns)).length, 1500);
   assert.deepEqual(await connection.rows({ sql: "SELECT name FROM sqlite_schema" }, signal), [["t"]]);
+});
+
+test("only a long file gets an index for its references, and only if the table has none", async (t) => {
+  const { mock: reads } = t.mock.method(connection, "rows");
+  const simple = "CREATE TABLE t (org, id INTEGER PRIMARY KEY, boss INT REFERENCES t);";
+  const composite =
+    "CREATE TABLE t (org, id, boss, PRIMARY KEY (org, id), FOREIGN KEY (org, boss) REFERENCES t (org, id));";
+  for (const [length, schema, expected] of [
+    [5, simple, 0],
+    [999, simple, 1],
+    [1500, simple, 1],
+    [1500, `${simple} CREATE INDEX i ON t (BOSS);`, 0],
+    [1500, `${simple} CREATE INDEX i ON t (boss) WHERE id > 7;`, 1],
+    [1500, `${simple} CREATE INDEX i ON t (id, boss);`, 1],
+    [1500, composite, 1],
+    [1500, `${composite} CREATE INDEX i ON t (boss, org, id);`, 0],
+  ] as const) {
+    const staff = Array.from({ length }, (_, i) => `1,${i + 1},${length}`);
+    writeFileSync(file, `org,id,boss\n${staff.join("\n")}`);
+    await run(`DROP TABLE IF EXISTS t; ${schema}`);
+    reads.resetCalls();
+    await run(`.import "${file}" t`);
+    const created = reads.calls.filter((call) => call.arguments[0].sql.startsWith("CREATE INDEX"));
+    assert.equal(created.length, expected, `${length} rows: ${schema}`);
+  }
 });
 
 test("in a transaction, it is a part of that", async () => {

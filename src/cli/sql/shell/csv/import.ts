@@ -28,6 +28,8 @@ interface Row {
 /** Rows share a statement up to about so many characters, or so many rows. */
 const INSERT_LENGTH = 64 << 10;
 const INSERT_ROWS = 1000;
+/** For fewer rows, searching the table once for each costs less than building an index. */
+const LONG_FILE_ROWS = 20;
 const FOREIGN_KEY = "SQLITE_CONSTRAINT_FOREIGNKEY";
 
 /** Throws a `ShellError`. */
@@ -87,6 +89,7 @@ async function insertAll(
     await insert(host, start, rows.splice(0), file);
     length = 0;
   }
+  if (count === rows.length && count >= LONG_FILE_ROWS) await onLongFile();
   if (rows.length > 0) await insert(host, start, rows, file);
   return count;
 }

@@ -21,7 +21,7 @@ export async function withForwardReferences(
   // While a parent is missing, SQLite searches for the children of every new row.
   await insert(async () => {
     for (const columns of keys.map(([json]) => namesIn(json))) {
-      if (await hasIndexOn(read, table, columns[0]!)) continue;
+      if (await hasIndexOn(read, table, columns)) continue;
       indexes.push(`_synod_import_${indexes.length}`);
       await read(`CREATE INDEX ${indexes.at(-1)} ON ${quoted(table)} (${columns.map(quoted)})`);
     }
@@ -29,10 +29,12 @@ export async function withForwardReferences(
   for (const name of indexes) await read(`DROP INDEX ${name}`);
 }
 
-async function hasIndexOn(read: Read, table: string, column: string): Promise<boolean> {
+/** It must begin with all the columns, in any order: the first alone may have the same value in every row. */
+async function hasIndexOn(read: Read, table: string, columns: readonly string[]): Promise<boolean> {
   const found = await read(
     `SELECT 1 FROM pragma_index_list(${literal(table)}) AS list, pragma_index_info(list.name) AS part
-    WHERE NOT partial AND seqno = 0 AND part.name = ${literal(column)} COLLATE NOCASE`,
+    WHERE NOT partial AND seqno < ${columns.length} AND part.name COLLATE NOCASE IN (${columns.map(literal)})
+    GROUP BY list.name HAVING count(*) = ${columns.length}`,
   );
   return found.length > 0;
 }

@@ -44,7 +44,7 @@ export function converterFor(
       return value;
     };
   const isInteger = /INT(?:EGER|\d*)\b/i.test(type) && !/POINT/i.test(type);
-  if (isInteger || FLOAT_TYPE.test(type) || /NUM(?:ERIC|BER)|DECIMAL|BOOL/i.test(type)) {
+  if (isInteger || FLOAT_TYPE.test(type) || /NUM(?:ERIC|BER)|DECIMAL|\bDEC\b|BOOL/i.test(type)) {
     const advice =
       decimal === undefined ? ". For 1.234,5 add --decimal comma, and for 1,234.5 --decimal point" : "";
     // PostgreSQL writes t and f.
