@@ -14,7 +14,6 @@ import { pagesFolder, readableFile } from "../blocks/files/node-disk.js";
 import { type FileKind, generationOf, nameOf } from "../replica/pages/saved/generation.js";
 import { type Head, readHead } from "../replica/pages/saved/head.js";
 import { Journal } from "../replica/pages/saved/journal.js";
-import { DAMAGED_NAME } from "../replica/pages/saved/recovery.js";
 import type { MendedFile } from "./mended-file.js";
 
 type KeptFile = ReadableFile & Pick<StoredFile, "size">;
@@ -26,7 +25,11 @@ interface Save {
 }
 
 /** Fills `copy`. Resolves with the reason why it may lack the last commits, or with null. */
-export async function copyLastState(dataDir: string, copy: MendedFile): Promise<string | null> {
+export async function copyLastState(
+  dataDir: string,
+  pagesName: string,
+  copy: MendedFile,
+): Promise<string | null> {
   const folder = pagesFolder(dataDir);
   const names = readdirSync(folder);
   const descriptors: number[] = [];
@@ -37,7 +40,7 @@ export async function copyLastState(dataDir: string, copy: MendedFile): Promise<
     return { ...readableFile(join(folder, name), descriptor), size: async () => fstatSync(descriptor).size };
   };
   try {
-    const pages = open(DAMAGED_NAME)!;
+    const pages = open(pagesName)!;
     const save = await lastSave(names, open);
     const summary = save?.head.summary;
     copy.copy(pages, save?.open("sums") ?? null, summary?.size ?? (await pages.size()), summary?.total);

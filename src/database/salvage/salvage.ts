@@ -1,5 +1,5 @@
 // Saves what is readable of a database that its replica has set aside as damaged, as an ordinary SQLite file.
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { DataDirectoryError } from "../../library/for-products/errors.js";
 import { lockForReading } from "../../library/for-products/storage.js";
@@ -10,14 +10,16 @@ import { nodeScratchDisk, pagesFolder } from "../blocks/files/node-disk.js";
 import { openPlainFile } from "../blocks/files/plain-file.js";
 import { type ByteFile, ScratchFile } from "../blocks/files/scratch-file.js";
 import { PAGE_SIZES } from "../blocks/sizes.js";
-import { DAMAGED_NAME } from "../replica/pages/saved/recovery.js";
+import { DAMAGED_NAME, keptPagesAmong } from "../replica/pages/saved/recovery.js";
 import { copyLastState } from "./last-state.js";
 import { MendedFile } from "./mended-file.js";
 import { copyReadable } from "./readable-rows.js";
 
 /** Writes the new file `path`. Resolves with what may be lost, as sentences. Rejects with `DataDirectoryError`. */
 export async function salvage(dataDir: string, path: string): Promise<string[]> {
-  const damaged = join(pagesFolder(dataDir), DAMAGED_NAME);
+  const folder = pagesFolder(dataDir);
+  const name = keptPagesAmong(existsSync(folder) ? readdirSync(folder) : []) ?? DAMAGED_NAME;
+  const damaged = join(folder, name);
   if (!existsSync(damaged))
     throw new DataDirectoryError(
       `there is no ${damaged}: give the data directory of a replica that has reported a damaged database`,
@@ -27,7 +29,7 @@ export async function salvage(dataDir: string, path: string): Promise<string[]> 
   try {
     await writeNewFile(path, async () => {
       const file = openPlainFile(path);
-      losses = await salvageInto(file, dataDir, dirname(path)).finally(() => file.close());
+      losses = await salvageInto(file, dataDir, name, dirname(path)).finally(() => file.close());
     });
     return losses;
   } catch (cause) {
@@ -40,9 +42,14 @@ export async function salvage(dataDir: string, path: string): Promise<string[]> 
   }
 }
 
-async function salvageInto(file: ByteFile, dataDir: string, scratchFolder: string): Promise<string[]> {
+async function salvageInto(
+  file: ByteFile,
+  dataDir: string,
+  pagesName: string,
+  scratchFolder: string,
+): Promise<string[]> {
   const copy = new MendedFile(file);
-  const gap = await copyLastState(dataDir, copy);
+  const gap = await copyLastState(dataDir, pagesName, copy);
   const losses = gap === null ? [] : [`the last commits may be missing: ${gap}`];
   const damaged = copy.mend();
   if (damaged.size === 0 && copy.isChecked && gap === null) return losses;

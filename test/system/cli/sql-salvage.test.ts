@@ -160,6 +160,42 @@ test("the pages alone, as 0.6.0 has kept them, are saved with warnings", async (
   assert.deepEqual(await run(CONTENT), { sound: 100, orders: 100, late: 0, user_version: 7 });
 });
 
+/** Afterwards the pages look like those of a first save that was interrupted. */
+function wipeBesidePages(dataDir: string): void {
+  const folder = join(dataDir, "database");
+  for (const name of readdirSync(folder))
+    if (/\.(?:head|intent|sums)$/.test(name)) writeFileSync(join(folder, name), "");
+}
+
+for (const hasOlder of [false, true])
+  test(`pages that seem unsaved are named and saved${hasOlder ? ", beside an older damaged.db" : ""}`, async (t) => {
+    const dataDir = scratchFolder();
+    cpSync(intact, dataDir, { recursive: true });
+    wipeBesidePages(dataDir);
+    if (hasOlder) writeFileSync(join(dataDir, "database", "damaged.db"), "rebuilt long ago");
+    for (let starts = 0; starts < 2; starts += 1) {
+      const { database } = open({ dataDir });
+      const advice = /database.state-\d+\.unsaved\. .* synod sql salvage /;
+      await assert.rejects(database.ready(), advice).finally(() => database.close());
+    }
+    const { run, warnings } = await salvaged(t, dataDir);
+    assert.match(warnings, /last commits may be missing.*\n.*values may be wrong/);
+    assert.deepEqual(await run(CONTENT), { sound: 100, orders: 100, late: 0, user_version: 7 });
+  });
+
+test("pages that seem unsaved cause no warning if the log has everything", async (t) => {
+  const dataDir = scratchFolder();
+  const first = open({ dataDir });
+  await first.run("CREATE TABLE t AS SELECT 1 AS id");
+  await first.database.close();
+  wipeBesidePages(dataDir);
+  const { database, run } = open({ dataDir }, t);
+  const faults: unknown[] = [];
+  database.on("fault", (fault) => faults.push(fault));
+  assert.deepEqual(await run("SELECT * FROM t"), { id: 1 });
+  assert.deepEqual([faults, database.status().alarms], [[], []]);
+});
+
 test("if all replicas are damaged, their alarms name the way out", async (t) => {
   const members = { 1: `127.0.0.1:${await freePort()}`, 2: `127.0.0.1:${await freePort()}` };
   const options = [1, 2].map((id) => ({ id, members, dataDir: scratchFolder(), restore: backup }));

@@ -2,12 +2,12 @@
 
 import { join } from "node:path";
 import { shellWord } from "../../../base/shell-words.js";
+import { compactedUpToOf, NodeDisk } from "../../../library/for-products/storage.js";
 import { refuseLoggedSql } from "../../../sql/files/other-form.js";
 import { openNodeDisk, pagesFolder } from "../../blocks/files/node-disk.js";
 import { PAGE_SIZES } from "../../blocks/sizes.js";
 import { PageMachine } from "./machine.js";
 import type { Inspector } from "./plain-files.js";
-import { DAMAGED_NAME } from "./saved/recovery.js";
 
 export function nodePageMachine(inspector: Inspector): PageMachine {
   return new PageMachine({
@@ -17,8 +17,9 @@ export function nodePageMachine(inspector: Inspector): PageMachine {
     },
     sizes: PAGE_SIZES,
     inspector,
-    salvageAdvice: ({ dataDir }) =>
-      `the damaged database is kept as ${join(pagesFolder(dataDir), DAMAGED_NAME)}. If a restart cannot rebuild it, save its rows with: npx synod sql salvage ${shellWord(dataDir)} saved.db`,
+    salvageAdvice: ({ dataDir }, name) =>
+      `the damaged database is kept as ${join(pagesFolder(dataDir), name)}. If a restart cannot rebuild it, save its rows with: npx synod sql salvage ${shellWord(dataDir)} saved.db`,
+    isLogCompacted: async ({ dataDir }) => (await compactedUpToOf(NodeDisk.forReading(dataDir))) > 0,
   });
 }
 

@@ -19,7 +19,7 @@ import { LatestTime } from "../../border/latest-time.js";
 import { checkContent, type Inspector, importFile } from "./plain-files.js";
 import { Generation } from "./saved/generation.js";
 import type { Journal } from "./saved/journal.js";
-import { DAMAGED_NAME, recover, remainsBefore, setAside } from "./saved/recovery.js";
+import { DAMAGED_NAME, keptPagesAmong, recover, remainsBefore, setAside } from "./saved/recovery.js";
 import { SavedFile } from "./saved/saved-file.js";
 import { PageState } from "./state/page-state.js";
 import { encodeSnapshot, receiveSnapshot } from "./state/snapshot-format.js";
@@ -28,8 +28,10 @@ export interface StoreOptions {
   readonly openDisk: (place: StatePlace) => Promise<PageDisk>;
   readonly sizes: PageSizes;
   readonly inspector: Inspector;
-  /** Says how to save the rows of a state that is set aside. */
-  readonly salvageAdvice?: (place: StatePlace) => string;
+  /** Says how to save the rows of a state whose pages are set aside as `name`. */
+  readonly salvageAdvice?: (place: StatePlace, name: string) => string;
+  /** Whether the log lacks its first slots. */
+  readonly isLogCompacted?: (place: StatePlace) => Promise<boolean>;
 }
 
 export class PageStore implements DurableState {
@@ -57,12 +59,15 @@ export class PageStore implements DurableState {
   }
 
   async openIn(place: StatePlace): Promise<void> {
-    const disk = await this.#options.openDisk(place);
+    const { openDisk, salvageAdvice, isLogCompacted } = this.#options;
+    const disk = await openDisk(place);
     this.#states = [new PageState(await recover(disk, this.sizes, place.tell), 1, this.sizes)];
     this.#remains = await remainsBefore(this.state.saved.generation);
-    this.#salvageAdvice = this.#options.salvageAdvice?.(place);
-    const isLost = this.held().slot === 0 && (await disk.list()).includes(DAMAGED_NAME);
-    if (isLost && this.#salvageAdvice !== undefined) this.alarms = [this.#salvageAdvice];
+    this.#salvageAdvice = salvageAdvice?.(place, DAMAGED_NAME);
+    const kept = this.held().slot === 0 ? keptPagesAmong(await disk.list()) : null;
+    // Only a save lets the log be compacted. Before that, unsaved pages are what a kill leaves, and nothing is lost.
+    const isLost = kept !== null && (kept === DAMAGED_NAME || (await isLogCompacted?.(place)) === true);
+    if (isLost && salvageAdvice !== undefined) this.alarms = [salvageAdvice(place, kept)];
     for (const alarm of this.alarms) place.tell(alarm);
   }
 

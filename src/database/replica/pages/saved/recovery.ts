@@ -101,6 +101,12 @@ function unsavedName(number: number): string {
   return `state-${number}.unsaved`;
 }
 
+/** The pages to salvage. `damaged.db` comes second because it is never removed, so it may be from long ago. */
+export function keptPagesAmong(names: readonly string[]): string | null {
+  const unsaved = names.find((name) => name === unsavedName(generationOf(name) ?? 0));
+  return unsaved ?? (names.includes(DAMAGED_NAME) ? DAMAGED_NAME : null);
+}
+
 /** A save writes them last, so the first one was interrupted, or three files were wiped together. */
 async function hasNoChecksums(generation: Generation): Promise<boolean> {
   const sums = await generation.file("sums");
