@@ -2,6 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
+import { DataDirectoryError } from "../../src/library/wal/data-directory-error.js";
 import type { Dice } from "../dice.js";
 import { demand } from "../server/checks/answers.js";
 import { DRIFT } from "../world/process.js";
@@ -116,8 +117,8 @@ export class Readers {
       );
     } catch (error) {
       // A node that has had to stop is judged by its machine.
-      if (error !== stop.signal.reason && !(error instanceof MemberRemoved))
-        tolerate(this.#cluster, running, key, error);
+      const hasStopped = error instanceof MemberRemoved || error instanceof DataDirectoryError;
+      if (error !== stop.signal.reason && !hasStopped) tolerate(this.#cluster, running, key, error);
     }
     this.#watches.delete(watch);
   }

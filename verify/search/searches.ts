@@ -73,7 +73,7 @@ const SEEDED = {
     what: "the whole member of the etcd server, with features drawn at random",
     folders: ["verify/archive", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../server/search.js")).search,
-    suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-300"], nightly: [newSeeds(5000)] },
+    suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-150"], nightly: ["--seeds 1-300", newSeeds(5000)] },
   },
   client: {
     what: "synod/client against that server",
@@ -148,8 +148,8 @@ const SEEDED = {
     needsSqlite: true,
     suites: {
       check: ["--seeds 1-10"],
-      ci: ["--seeds 1-100"],
-      nightly: [newSeeds(2000)],
+      ci: ["--seeds 1-50"],
+      nightly: ["--seeds 1-100", newSeeds(2000)],
       "nightly-better-sqlite3": [newSeeds(500)],
     },
   },
@@ -160,8 +160,8 @@ const SEEDED = {
     needsSqlite: true,
     suites: {
       check: ["--seeds 1-5"],
-      ci: ["--seeds 1-60"],
-      nightly: [newSeeds(1000)],
+      ci: ["--seeds 1-30"],
+      nightly: ["--seeds 1-60", newSeeds(1000)],
       "nightly-better-sqlite3": [newSeeds(250)],
     },
   },
