@@ -7,8 +7,8 @@ const DAY_MS = 86_400_000;
 /** Under a container's limit, a process runs for a part of each period. */
 const CPU_PERIOD_MS = 100;
 const CPU_QUOTA_MS = 20;
-/** Enough for some dozens of the slowest inquiries. */
-const REJOIN_TIMEOUT_MS = 180_000;
+/** For each machine, since it asks and is asked by all: enough for ten rounds of the slowest inquiries. */
+const REJOIN_TIMEOUT_MS = 60_000;
 
 export interface Patient {
   readonly site: Site;
@@ -44,29 +44,33 @@ export function cure(site: Site, machine: Machine): void {
   site.mendLinks();
 }
 
-/** The machine restarts, and must connect to the others again however slow it is (`slowRejoins`). */
+/** The machine restarts, and must connect to the healthy ones again however slow it is (`slowRejoins`). */
 async function starve({ site, machine, isOver }: Patient): Promise<void> {
   const { dice, log } = site;
   // An inquiry costs a TLS handshake, which is most of what a process does until it is connected.
   machine.inquiryMs = dice.choose("inquiryMs", [400, 1200, 3000]);
   machine.stop(false);
   machine.start();
+  const started = machine.process;
   let hasRejoined = false;
-  for (const end = log.now + REJOIN_TIMEOUT_MS; !hasRejoined || !isOver(); ) {
+  for (const end = log.now + REJOIN_TIMEOUT_MS * site.machines.length; !hasRejoined || !isOver(); ) {
     await log.sleep(CPU_QUOTA_MS);
     const life = machine.process?.life;
     if (life !== undefined) life.isPaused = true;
     await log.sleep(CPU_PERIOD_MS - CPU_QUOTA_MS);
     life?.resume();
     // With `replaceAfterMs` it may be removed meanwhile, and exits as soon as it is connected and hears that.
-    hasRejoined ||= machine.process === null || isLinkedToAll(site, machine);
+    hasRejoined ||= machine.process !== started || isLinkedToHealthy(site, machine);
     if (!hasRejoined && log.now > end)
       log.violate(`slowRejoins: ${machine.name} has not connected to the others`);
   }
 }
 
-function isLinkedToAll({ machines, network }: Site, machine: Machine): boolean {
+/** Another starved machine is judged by itself. */
+function isLinkedToHealthy({ machines, network }: Site, machine: Machine): boolean {
   const own = machine.process?.identity?.replica;
-  const others = machines.flatMap((other) => (other !== machine && other.process?.identity?.replica) || []);
+  const others = machines.flatMap(
+    (other) => (other.inquiryMs === 0 && other.process?.identity?.replica) || [],
+  );
   return own !== undefined && others.every((other) => network.isLinked(own, other));
 }
