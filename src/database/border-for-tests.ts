@@ -74,7 +74,6 @@ export function programSideOf({ replica, machine }: PageLife, border: ProgramEnd
   remote.remote.listeners.add("fault", () => {});
   return new ProgramSide(remote, {
     memory: sessions.context.memory,
-    doubleQuotedText: sessions.context.timeouts.doubleQuotedText ?? false,
     host: () => threads.inPlaceHost(),
     attach({ path, memory }) {
       const file = replica.isOpen ? machine.durable.state.saved.pages : null;

@@ -120,8 +120,7 @@ function start(
   );
   const program = new ProgramSide(replica, {
     memory,
-    doubleQuotedText: sql.doubleQuotedText,
-    host: () => ({ ...NODE_HOST, module, sizes: PAGE_SIZES }),
+    host: () => ({ ...NODE_HOST, module, settings: sql.engine, sizes: PAGE_SIZES }),
     attach: (file) => attachFile(file, options.dataDir !== IN_MEMORY),
   });
   if (logger)

@@ -26,7 +26,7 @@ export class SimulatedSync {
   constructor(program: ProgramSide, threads: ThreadPlatform, timeouts: SessionTimeouts) {
     this.context = new SyncContext(program, {
       ...threads.inPlaceHost(),
-      options: { doubleQuotedText: false, ...timeouts },
+      options: timeouts,
       thread: { lastReplica: null },
       afterCallback: (task) => void this.#afterCallback.push(task),
       isDateFaked: () => false,

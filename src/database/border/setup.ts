@@ -4,6 +4,7 @@ import type { CheckedReplica } from "../../library/for-products/replicas.js";
 import type { StoreOption } from "../../library/for-products/threads.js";
 import type { Timeouts } from "../../sql/writers/writer-queue.js";
 import type { SharedBudget } from "../engine/memory-budget.js";
+import type { EngineSettings } from "../engine/settings.js";
 import type { WasmModule } from "../engine/wasm.js";
 import type { ClockReading } from "./calls.js";
 
@@ -18,7 +19,7 @@ export interface SqlOptions extends Timeouts {
   readonly statementTimeoutMs: number;
   readonly maxAgeMs: number;
   readonly slowStatementMs: number;
-  readonly doubleQuotedText: boolean;
+  readonly engine: EngineSettings;
 }
 
 /** It can be sent to a thread, unless `replica` has a `network`. */

@@ -29,7 +29,6 @@ export type Mode = "ordinary" | "readOnly" | "prisma";
 
 export interface Conditions {
   readonly mode: Mode;
-  readonly doubleQuotedText?: boolean | undefined;
   /** The functions that the main schema must not come to use, in lower case, each with the text of its refusal. */
   readonly barredFromSchema?: BarredFunctions | undefined;
   /** For the rows. */
@@ -256,7 +255,7 @@ export class Connection {
    * not in the client's own statement, where they are more often a misspelled column.
    */
   #withQuotesOfSchema<T>(sql: string, conditions: Conditions, work: () => T): T {
-    if (conditions.doubleQuotedText) {
+    if (this.handle.engine.settings.doubleQuotedText) {
       // It can stay on, because the option is the same for all clients.
       this.handle.turn("doubleQuotes", true);
       return work();

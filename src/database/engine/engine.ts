@@ -3,6 +3,7 @@
 import { Code } from "./codes.js";
 import { Instance } from "./instance.js";
 import { LibsqlFunctions } from "./libsql-functions.js";
+import { DEFAULT_SETTINGS, type EngineSettings } from "./settings.js";
 import { VectorFunctions } from "./vector-functions.js";
 import { type EngineHost, Vfs } from "./vfs.js";
 import type { Pointer, WasmModule } from "./wasm.js";
@@ -30,6 +31,7 @@ export interface Hooks {
 }
 
 export class Engine {
+  readonly settings: EngineSettings;
   readonly instance: Instance;
   readonly vfs: Vfs;
   readonly vectors: VectorFunctions;
@@ -41,9 +43,10 @@ export class Engine {
   readonly out: Pointer;
   readonly #names = new Map<string, Pointer>();
 
-  constructor(module: WasmModule, host: EngineHost, isInPlace = false) {
+  constructor(module: WasmModule, host: EngineHost, settings = DEFAULT_SETTINGS, isInPlace = false) {
     const instance = new Instance(module);
     instance.api.sqlite3_initialize();
+    this.settings = settings;
     this.instance = instance;
     this.vfs = new Vfs(instance, host);
     this.vectors = new VectorFunctions(instance, this.vfs);

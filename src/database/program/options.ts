@@ -11,6 +11,7 @@ import {
 } from "../../library/for-products/threads.js";
 import { wholeNumber } from "../../sql/api/listen-options.js";
 import { IN_MEMORY, NO_ADDRESS, type Setup, type SqlOptions } from "../border/setup.js";
+import type { EngineSettings } from "../engine/settings.js";
 import type { DatabaseOptions } from "./api.js";
 
 export const OPTIONS = [
@@ -36,7 +37,7 @@ const OF_CLUSTERS = [
   "secret",
 ] as const;
 
-export type OptionsOfReplica = Omit<DatabaseOptions, keyof SqlOptions>;
+export type OptionsOfReplica = Omit<DatabaseOptions, keyof SqlOptions | keyof EngineSettings>;
 
 /** Checks those that are about SQL, and `dataDir`. */
 export function splitOptions(options: DatabaseOptions): { sql: SqlOptions; rest: OptionsOfReplica } {
@@ -56,7 +57,7 @@ export function splitOptions(options: DatabaseOptions): { sql: SqlOptions; rest:
   if (typeof doubleQuotedText !== "boolean")
     throw new TypeError(`doubleQuotedText must be true or false, not ${shown(doubleQuotedText)}`);
   const sql = {
-    doubleQuotedText,
+    engine: { doubleQuotedText },
     busyTimeoutMs: wholeNumber("busyTimeoutMs", busyTimeoutMs, MAX_TIMER_MS),
     idleTransactionMs: wholeNumber("idleTransactionMs", idleTransactionMs, MAX_TIMER_MS),
     statementTimeoutMs: wholeNumber("statementTimeoutMs", statementTimeoutMs, MAX_TIMER_MS),

@@ -27,7 +27,6 @@ export const MAX_CLOCK_STEP_MS = 500;
 
 export interface QuickReadOptions {
   readonly memory: MemoryBudget;
-  readonly doubleQuotedText: boolean;
   host(): Omit<RunnerHost, "blocks" | "disk">;
   /** Returns null if the file has just been replaced or set aside. */
   attach(file: SharedFile): AttachedFile | null;
@@ -131,7 +130,6 @@ export class QuickReads {
       queries: [query],
       form: "plain",
       mode: "ordinary",
-      doubleQuotedText: this.#options.doubleQuotedText,
       mostBytes: Number.POSITIVE_INFINITY,
       timeoutMs: Number.POSITIVE_INFINITY,
     };

@@ -32,7 +32,7 @@ export interface DatabasePlatform {
   watchRoom(replica: PageReplica, context: Context): Promise<void>;
 }
 
-export function nodePlatform({ replica: { dataDir }, module }: Setup): DatabasePlatform {
+export function nodePlatform({ replica: { dataDir }, sql, module }: Setup): DatabasePlatform {
   const isInMemory = dataDir === IN_MEMORY;
   return {
     ofReplica: NODE_PLATFORM,
@@ -43,7 +43,7 @@ export function nodePlatform({ replica: { dataDir }, module }: Setup): DatabaseP
             own: { waitsForLock: true, checksReplay: true },
             machine: nodePageMachine(nodeInspector(module, closing)),
           },
-    threads: (pages) => nodeThreads(module, pages, isInMemory ? null : pagesFolder(dataDir)),
+    threads: (pages) => nodeThreads(module, sql.engine, pages, isInMemory ? null : pagesFolder(dataDir)),
     watchRoom: (replica, context) => watchRoom(replica, context, dataDir),
   };
 }

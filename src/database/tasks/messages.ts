@@ -26,7 +26,6 @@ export interface Task {
   readonly queries: readonly Query[];
   readonly form: Form;
   readonly mode: Mode;
-  readonly doubleQuotedText?: boolean | undefined;
   /** The rows of all results together may have this many bytes. */
   readonly mostBytes: number;
   /** Each statement may run for this long, unless its client `isUnlimited`. */

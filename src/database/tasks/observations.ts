@@ -2,6 +2,7 @@
 import { type Distribution, doublingBounds, Histogram } from "../../base/histogram.js";
 import { queueMicrotask } from "../../runtime/timers.js";
 import type { Query } from "../../sql/hrana/backend.js";
+import { type EngineSettings, quotesOfValues } from "../engine/settings.js";
 import { withoutLiterals } from "../engine/sql-text.js";
 import type { TaskResult } from "./messages.js";
 
@@ -13,12 +14,12 @@ export interface SlowLog {
 }
 
 export function slowLogOf(
-  options: { readonly slowStatementMs: number; readonly doubleQuotedText: boolean },
+  options: { readonly slowStatementMs: number; readonly engine: EngineSettings },
   warn: (fields: object, text: string) => void,
 ): SlowLog {
   return {
     thresholdMs: options.slowStatementMs,
-    quotes: options.doubleQuotedText ? `'"` : "'",
+    quotes: quotesOfValues(options.engine),
     write: (statement) => warn(statement, "slow statement"),
   };
 }

@@ -13,6 +13,7 @@ import type { PageSizes } from "../blocks/sizes.js";
 import type { Conditions, Connection } from "../engine/connection.js";
 import { Engine } from "../engine/engine.js";
 import { errorOfFile } from "../engine/handle.js";
+import type { EngineSettings } from "../engine/settings.js";
 import type { EngineHost } from "../engine/vfs.js";
 import { Draft, snapshotView, type View } from "../engine/views.js";
 import type { WasmModule } from "../engine/wasm.js";
@@ -30,6 +31,7 @@ import { abandoned, type Signals, timedOut } from "./signals.js";
 
 export interface RunnerHost extends Omit<EngineHost, "openScratch" | "wallNow"> {
   readonly module: WasmModule;
+  readonly settings: EngineSettings;
   readonly blocks: BlockSource;
   readonly disk: ScratchDisk;
   readonly sizes: PageSizes;
@@ -70,6 +72,7 @@ export class Runner {
         wallNow: () => this.#wallNow,
         openScratch: () => new ScratchFile(host.disk, host.sizes),
       },
+      host.settings,
       signals === null,
     );
     this.#connections = new Connections(this.#engine, signals === null);
@@ -198,7 +201,7 @@ export class Runner {
 
   /** Returns the function that starts the time of a statement, or throws if none may begin. */
   #timekeeper(task: Task, index: number): (mostBytes: number) => Conditions {
-    const { mode, doubleQuotedText, timeoutMs } = task;
+    const { mode, timeoutMs } = task;
     const signals = this.#signals;
     let deadline = this.#host.now() + timeoutMs;
     const interruption = (): SqlError | null => {
@@ -210,7 +213,7 @@ export class Runner {
       if (signals !== null) deadline = this.#host.now() + timeoutMs;
       const reason = interruption();
       if (reason !== null) throw reason;
-      return { mode, doubleQuotedText, mostBytes, memory: signals?.memory, interruption };
+      return { mode, mostBytes, memory: signals?.memory, interruption };
     };
   }
 }

@@ -20,7 +20,7 @@ const { module, job } = workerData as { module: WasmModule; job: Job };
 if (job.kind === "serve") {
   const blocks = new WorkerBlocks(askThrough(job.link), job.folder !== null);
   const disk = job.folder === null ? new MemoryFolder() : nodeScratchDisk(job.folder);
-  const host = { ...NODE_HOST, module, blocks, disk, sizes: PAGE_SIZES };
+  const host = { ...NODE_HOST, module, settings: job.settings, blocks, disk, sizes: PAGE_SIZES };
   const runner = new Runner(host, new Signals(new MemoryAccount(job.memory), job.signals));
   parentPort!.on("message", (message: Request | Notice) => {
     const reply = runner.answer(message);

@@ -69,6 +69,7 @@ function open(
   const context = new SyncContext(program, {
     ...NODE_HOST,
     module,
+    settings: sql.engine,
     blocks,
     disk: isOnDisk ? nodeScratchDisk(pagesFolder(dataDir), true) : new MemoryFolder(),
     sizes: PAGE_SIZES,

@@ -30,7 +30,6 @@ export class StatementRunner implements Conditions {
   readonly local: LocalConnection;
   readonly mode = "ordinary";
   readonly mostBytes = Number.POSITIVE_INFINITY;
-  readonly doubleQuotedText: boolean;
   readonly barredFromSchema = { get: (name: string) => this.#refusalInSchema(name) };
   /** The latest one, which may be over. */
   turn: WriteTurn | undefined;
@@ -41,7 +40,6 @@ export class StatementRunner implements Conditions {
   constructor(context: SyncContext, local: LocalConnection) {
     this.#context = context;
     this.local = local;
-    this.doubleQuotedText = context.host.options.doubleQuotedText;
   }
 
   /** The last statement has failed only because it writes, and has had no effect. */

@@ -17,7 +17,7 @@ import type { RemoteReplica } from "../remote-replica.js";
 import { type PinHost, ReadPins } from "./read-pins.js";
 
 export interface SyncHost extends RunnerHost, PinHost {
-  readonly options: Pick<SqlOptions, "statementTimeoutMs" | "idleTransactionMs" | "doubleQuotedText">;
+  readonly options: Pick<SqlOptions, "statementTimeoutMs" | "idleTransactionMs">;
   isDateFaked(): boolean;
 }
 
@@ -55,12 +55,16 @@ export class SyncContext {
 
   get engine(): SyncEngine {
     if (this.#engine !== null) return this.#engine;
-    const { module, disk, sizes, fillRandom } = this.host;
-    const engine = new Engine(module, {
-      fillRandom,
-      wallNow: () => this.#sqlNow(),
-      openScratch: () => new ScratchFile(disk, sizes),
-    });
+    const { module, settings, disk, sizes, fillRandom } = this.host;
+    const engine = new Engine(
+      module,
+      {
+        fillRandom,
+        wallNow: () => this.#sqlNow(),
+        openScratch: () => new ScratchFile(disk, sizes),
+      },
+      settings,
+    );
     this.#engine = { engine, functions: new UserFunctions(engine), isBroken: false };
     return this.#engine;
   }

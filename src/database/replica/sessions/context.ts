@@ -8,6 +8,7 @@ import { type GateAccess, WriteGate } from "../../../sql/writers/write-gate.js";
 import type { Timeouts } from "../../../sql/writers/writer-queue.js";
 import type { Snapshot, StateId } from "../../blocks/blocks.js";
 import { MemoryBudget } from "../../engine/memory-budget.js";
+import type { EngineSettings } from "../../engine/settings.js";
 import { InPlace } from "../../tasks/in-place.js";
 import { Observations } from "../../tasks/observations.js";
 import type { Pages } from "../pages/pages.js";
@@ -26,7 +27,7 @@ const LONG_MIGRATION =
 export interface SessionTimeouts extends Timeouts {
   readonly statementTimeoutMs: number;
   readonly maxAgeMs?: number;
-  readonly doubleQuotedText?: boolean;
+  readonly engine?: EngineSettings;
   /** Default: one of its own, without a limit. */
   readonly memory?: MemoryBudget;
 }

@@ -2,6 +2,7 @@
 // shown; and an id names one transaction or statement, so a late or misdirected kill hits nothing else.
 import type { Activity, KillOutcome, Work } from "../../../library/for-products/admin.js";
 import type { SomeReplica } from "../../../sql/writers/some-replica.js";
+import { DEFAULT_SETTINGS, type EngineSettings, quotesOfValues } from "../../engine/settings.js";
 import { withoutLiterals } from "../../engine/sql-text.js";
 import type { LockHolds } from "./lock-holds.js";
 
@@ -17,7 +18,7 @@ export interface Killable {
 interface WorkContext {
   readonly replica: SomeReplica;
   readonly lockHolds: LockHolds;
-  readonly timeouts: { readonly doubleQuotedText?: boolean };
+  readonly timeouts: { readonly engine?: EngineSettings };
 }
 
 export class OpenWork {
@@ -53,6 +54,7 @@ export class OpenWork {
   list(): Work[] {
     const { replica, timeouts } = this.#context;
     const now = replica.clock.now();
+    const quotes = quotesOfValues(timeouts.engine ?? DEFAULT_SETTINGS);
     const all = Array.from(this.#open, ([work, { number, since }]) => ({
       id: this.#idOf(number),
       ageMs: Math.round(now - since),
@@ -61,7 +63,7 @@ export class OpenWork {
     return all
       .sort((a, b) => Number(b.hasLock) - Number(a.hasLock))
       .slice(0, MAX_LISTED)
-      .map((work) => ({ ...work, sql: withoutLiterals(work.sql, timeouts.doubleQuotedText ? `'"` : "'") }));
+      .map((work) => ({ ...work, sql: withoutLiterals(work.sql, quotes) }));
   }
 
   async kill(id: string): Promise<KillOutcome> {

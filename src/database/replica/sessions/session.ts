@@ -427,14 +427,13 @@ export class Session implements Killable {
   }
 
   #taskOf(queries: readonly Query[], form: Form, mostBytes: number, mode: Mode = "ordinary"): Task {
-    const { statementTimeoutMs: timeoutMs, doubleQuotedText } = this.#context.timeouts;
+    const { statementTimeoutMs: timeoutMs } = this.#context.timeouts;
     return {
       stream: this.#stream,
       values: this.values,
       queries,
       form,
       mode: this.#policy.isReadOnly ? "readOnly" : mode,
-      doubleQuotedText,
       mostBytes,
       timeoutMs,
     };

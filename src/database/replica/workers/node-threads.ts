@@ -6,6 +6,7 @@ import { Worker } from "node:worker_threads";
 import { type CancelSignal, untilCanceled } from "../../../base/cancel.js";
 import { PAGE_SIZES } from "../../blocks/sizes.js";
 import type { Inspection } from "../../engine/inspection.js";
+import type { EngineSettings } from "../../engine/settings.js";
 import type { WasmModule } from "../../engine/wasm.js";
 import type { Job } from "../../tasks/job.js";
 import { NODE_HOST } from "../../tasks/node-host.js";
@@ -29,12 +30,18 @@ function startWorker(module: WasmModule, job: Job): Worker {
 }
 
 /** `folder` has the pages, and gets the scratch files. It is null for a database in memory. */
-export function nodeThreads(module: WasmModule, pages: Pages, folder: string | null): ThreadPlatform {
+export function nodeThreads(
+  module: WasmModule,
+  settings: EngineSettings,
+  pages: Pages,
+  folder: string | null,
+): ThreadPlatform {
   return {
     cores: availableParallelism(),
     inPlaceHost: () => ({
       ...NODE_HOST,
       module,
+      settings,
       blocks: pages,
       disk: pages,
       sizes: PAGE_SIZES,
@@ -43,6 +50,7 @@ export function nodeThreads(module: WasmModule, pages: Pages, folder: string | n
       const { link, close } = serveBlocks(pages);
       const worker = startWorker(module, {
         kind: "serve",
+        settings,
         link,
         folder,
         signals: signals.words,

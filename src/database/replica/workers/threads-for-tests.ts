@@ -4,6 +4,7 @@ import type { Random } from "../../../base/random.js";
 import type { BlockSource } from "../../blocks/blocks.js";
 import type { ScratchDisk } from "../../blocks/files/disk.js";
 import type { PageSizes } from "../../blocks/sizes.js";
+import { DEFAULT_SETTINGS } from "../../engine/settings.js";
 import { sqliteModule } from "../../engine/sqlite-module.js";
 import { Runner, type RunnerHost } from "../../tasks/runner.js";
 import type { Signals } from "../../tasks/signals.js";
@@ -44,6 +45,7 @@ export class SimulatedThreads implements ThreadPlatform {
     let calls = 0;
     return {
       module: sqliteModule(),
+      settings: DEFAULT_SETTINGS,
       blocks: pages,
       disk: pages,
       sizes,
