@@ -220,3 +220,19 @@ test("calls fail after a failed start, a close and the death of the thread", asy
   await Promise.all([thread.terminate(), database.crashed]);
   assert.throws(() => column(db), { code: "CLOSED" });
 });
+
+test("a connection works behind a Proxy, as that of better-sqlite3 does", (t) => {
+  const { database } = open(t);
+  const lazy = database.connectSync();
+  for (const db of [
+    new Proxy({} as SyncDatabase, { get: (_, name, receiver) => Reflect.get(lazy, name, receiver) }),
+    new Proxy(new database.betterSqlite3("synod"), {}),
+  ]) {
+    db.defaultSafeIntegers().unsafeMode().exec("DELETE FROM t");
+    db.function("one", () => 1n).aggregate("total", { start: 2n, step: (sum) => sum });
+    db.transaction(() => assert.ok(db.exec("INSERT INTO t VALUES (one())").inTransaction))();
+    assert.deepEqual(column(db, "SELECT a + total() FROM t"), [3n]);
+    assert.equal(db.pragma("user_version", { simple: true }), 0n);
+    assert.equal(db.close().open, false);
+  }
+});

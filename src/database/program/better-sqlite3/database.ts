@@ -13,6 +13,8 @@ import { transactionOf } from "./transaction.js";
 import { booleanOption, checkText, functionOption, optionsOf, switchOf } from "./values.js";
 
 const DEFAULT_TIMEOUT_MS = 5000;
+/** `Database` has no private members, because programs call its methods on a `Proxy`, which would lack them. */
+const LINK = Symbol("link");
 
 export function betterSqlite3Of(access: () => SyncAccess): BetterSqlite3Module {
   // Like the package, it can be called with or without `new`, and be extended.
@@ -35,7 +37,7 @@ export function betterSqlite3Of(access: () => SyncAccess): BetterSqlite3Module {
 }
 
 export class Database implements SyncDatabase {
-  readonly #link: Link;
+  declare readonly [LINK]: Link;
   readonly name: string;
   readonly readonly: boolean;
   readonly memory: boolean;
@@ -51,24 +53,24 @@ export class Database implements SyncDatabase {
       isReadOnly: this.readonly,
       timeoutMs: timeoutOf(options.timeout),
     });
-    this.#link = new Link(sleeper, session, verbose?.bind(this) ?? null);
+    Object.defineProperty(this, LINK, { value: new Link(sleeper, session, verbose?.bind(this) ?? null) });
   }
 
   get open(): boolean {
-    return this.#link.isOpen;
+    return this[LINK].isOpen;
   }
 
   get inTransaction(): boolean {
-    return this.#link.session.isInTransaction;
+    return this[LINK].session.isInTransaction;
   }
 
   prepare<Prepared>(sql: string): Prepared {
     checkText(sql);
-    return new Statement(this, this.#link, sql) as Prepared;
+    return new Statement(this, this[LINK], sql) as Prepared;
   }
 
   exec(sql: string): this {
-    const link = this.#link;
+    const link = this[LINK];
     checkText(sql);
     link.checkMayWrite();
     link.run(link.session.script(sql, (statement) => link.verbose?.(statement.trimStart())));
@@ -78,42 +80,44 @@ export class Database implements SyncDatabase {
   pragma(sql: string, options?: unknown): unknown {
     checkText(sql);
     const isSimple = booleanOption(optionsOf(options ?? {}), "simple");
-    this.#link.checkMayWrite();
-    const rows = this.#rowsOf(`PRAGMA ${sql}`, isSimple ? "pluck" : "object");
+    this[LINK].checkMayWrite();
+    const rows = rowsOf(this[LINK], `PRAGMA ${sql}`, isSimple ? "pluck" : "object");
     return isSimple ? rows[0] : rows;
   }
 
   /** Its parameters need no values. */
   explain(sql: string): unknown[] {
     checkText(sql);
-    return this.#rowsOf(`EXPLAIN ${sql}`, "object");
+    return rowsOf(this[LINK], `EXPLAIN ${sql}`, "object");
   }
 
   transaction<Wrapped>(work: unknown): Wrapped {
-    return transactionOf(this, this.#link, work) as Wrapped;
+    return transactionOf(this, this[LINK], work) as Wrapped;
   }
 
   function(name: string, second: unknown, third?: unknown): this {
     const [options, call] = typeof second === "function" ? [{}, second] : [second, third];
-    return this.#define(scalarOf(name, options, call, this.#link.hasSafeIntegers));
+    define(this[LINK], scalarOf(name, options, call, this[LINK].hasSafeIntegers));
+    return this;
   }
 
   aggregate(name: string, options: unknown): this {
-    return this.#define(aggregateOf(name, options, this.#link.hasSafeIntegers));
+    define(this[LINK], aggregateOf(name, options, this[LINK].hasSafeIntegers));
+    return this;
   }
 
   defaultSafeIntegers(isOn?: boolean): this {
-    this.#link.hasSafeIntegers = switchOf(isOn);
+    this[LINK].hasSafeIntegers = switchOf(isOn);
     return this;
   }
 
   unsafeMode(isOn?: boolean): this {
-    this.#link.isUnsafe = switchOf(isOn);
+    this[LINK].isUnsafe = switchOf(isOn);
     return this;
   }
 
   close(): this {
-    const link = this.#link;
+    const link = this[LINK];
     if (!link.isOpen) return this;
     link.checkNoIterator();
     link.call(() => link.session.close());
@@ -142,25 +146,18 @@ export class Database implements SyncDatabase {
   backup(): never {
     throw new TypeError("a connection cannot make backups: use database.snapshot() or the backups option");
   }
+}
 
-  #rowsOf(sql: string, shape: RowForm["shape"]): unknown[] {
-    const link = this.#link;
-    const taker = new RowTaker(
-      [],
-      { shape, hasSafeIntegers: link.hasSafeIntegers },
-      Number.POSITIVE_INFINITY,
-    );
-    link.log(sql);
-    link.run(link.session.execute({ sql, kind: "pragma" }, taker));
-    return taker.rows;
-  }
+function rowsOf(link: Link, sql: string, shape: RowForm["shape"]): unknown[] {
+  const taker = new RowTaker([], { shape, hasSafeIntegers: link.hasSafeIntegers }, Number.POSITIVE_INFINITY);
+  link.log(sql);
+  link.run(link.session.execute({ sql, kind: "pragma" }, taker));
+  return taker.rows;
+}
 
-  #define(defined: UserFunction): this {
-    const link = this.#link;
-    link.checkNoIterator();
-    link.run(link.session.define(defined));
-    return this;
-  }
+function define(link: Link, defined: UserFunction): void {
+  link.checkNoIterator();
+  link.run(link.session.define(defined));
 }
 
 function timeoutOf(timeout: unknown = DEFAULT_TIMEOUT_MS): number {
