@@ -4,6 +4,8 @@ import { once } from "node:events";
 import { type TestContext, test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
 import type { Worker } from "node:worker_threads";
 import { Registry } from "prom-client";
 import { freePort } from "../../test/support/free-port.js";
@@ -235,4 +237,22 @@ test("a connection works behind a Proxy, as that of better-sqlite3 does", (t) =>
     assert.equal(db.pragma("user_version", { simple: true }), 0n);
     assert.equal(db.close().open, false);
   }
+});
+
+test("close frees a connection whose function refers to it, and the functions of one that is kept", async (t) => {
+  const { database, db: kept } = open(t);
+  const useAndClose = (db: SyncDatabase): WeakRef<object> => {
+    const request = { db };
+    db.function("is_open", () => Number(request.db.open));
+    assert.deepEqual(db.transaction(() => column(db, "SELECT is_open()"))(), [1]);
+    db.close();
+    return new WeakRef(request);
+  };
+  const requests = [useAndClose(database.connectSync()), useAndClose(kept)];
+  setFlagsFromString("--expose-gc");
+  await until(() => {
+    runInNewContext("gc")();
+    return requests.every((request) => request.deref() === undefined);
+  });
+  assert.equal(kept.open, false);
 });

@@ -76,11 +76,15 @@ export class UserFunctions {
     const { call, step, inverse, value, final } = this.#pointers;
     const defined = set.list[index]!;
     const flags = UTF8 | DIRECT_ONLY | (defined.isDeterministic ? DETERMINISTIC : 0);
-    const common = [db, this.#engine.name(defined.name), defined.parameters, flags, index];
+    const name = this.#engine.instance.store(defined.name);
+    const common = [db, name, defined.parameters, flags, index];
     this.#sets.set(db, set);
-    if ("call" in defined) handle.check(api.sqlite3_create_function(...common, call, 0, 0));
-    else if (defined.inverse === null) handle.check(api.sqlite3_create_function(...common, 0, step, final));
-    else handle.check(api.sqlite3_create_window_function(...common, step, final, value, inverse, 0));
+    let code: number;
+    if ("call" in defined) code = api.sqlite3_create_function(...common, call, 0, 0);
+    else if (defined.inverse === null) code = api.sqlite3_create_function(...common, 0, step, final);
+    else code = api.sqlite3_create_window_function(...common, step, final, value, inverse, 0);
+    api.free(name);
+    handle.check(code);
   }
 
   /** Call this when the connection has been closed. */

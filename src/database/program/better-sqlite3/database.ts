@@ -117,11 +117,7 @@ export class Database implements SyncDatabase {
   }
 
   close(): this {
-    const link = this[LINK];
-    if (!link.isOpen) return this;
-    link.checkNoIterator();
-    link.call(() => link.session.close());
-    link.isOpen = false;
+    this[LINK].close();
     return this;
   }
 

@@ -35,7 +35,17 @@ export class Link {
     this.#sleeper = sleeper;
     this.session = session;
     this.verbose = verbose;
-    dropped.register(this, session);
+    dropped.register(this, session, this);
+  }
+
+  close(): void {
+    if (!this.isOpen) return;
+    this.checkNoIterator();
+    this.call(() => this.session.close());
+    this.isOpen = false;
+    // The registry would keep the session for good if one of its functions refers to the connection.
+    dropped.unregister(this);
+    this.session.runner.local.functions.list.length = 0;
   }
 
   checkFree(): void {
