@@ -164,6 +164,17 @@ test("a pipeline waits for memory only once, and a read whose turn comes late st
   );
 });
 
+test("a pipeline whose own results exhaust the budget is too big, because no retry could help", () =>
+  onCluster(
+    async ({ client }) => {
+      const stream = client.stream();
+      const requests = Array(5).fill({ type: "execute", stmt: { sql: "SELECT randomblob(140000)" } });
+      await assert.rejects(stream.pipeline(...requests), { code: "SQLITE_TOOBIG", message: /of memory/ });
+      await stream.pipeline(...requests.slice(0, 2));
+    },
+    { memory: new MemoryBudget(600_000) },
+  ));
+
 test("long values count for about the memory that they take", () =>
   onCluster(async ({ program }) => {
     const connection = program.connect({});

@@ -172,3 +172,27 @@ test("the workers of node:cluster share the database's port", async () => {
     }`);
   assert.equal(output.trim(), "200000");
 });
+
+test("a limit on the address space is named, with a code that invites no retry, and its way out works", {
+  skip: process.platform !== "linux",
+}, async () => {
+  const source = `${REQUIRE}
+    const database = openDatabase({ dataDir: ":memory:" }).on("fault", () => {});
+    database.connectSync({ timeout: 60_000 }).exec("CREATE TABLE t (a)");
+    new database.sqlite3.Database("synod").run("INSERT INTO t VALUES (1)", (error) => {
+      console.log(error?.message ?? "written");
+      database.close();
+    });`;
+  const run = (...flags: string[]): Promise<string> =>
+    start("sh", [
+      "-c",
+      `ulimit -v ${16 << 20} && exec "$@"`,
+      "sh",
+      process.execPath,
+      ...flags,
+      "-e",
+      source,
+    ]).succeeded();
+  assert.match(await run(), /^SQLITE_NOMEM: .*ulimit -v.*--disable-wasm-trap-handler/);
+  assert.equal((await run("--disable-wasm-trap-handler")).trim(), "written");
+});

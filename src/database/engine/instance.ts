@@ -1,7 +1,7 @@
 // One instance of SQLite's binary, loaded without its makers' JavaScript, and access to its memory. All its system
 // calls fail. Rule: never keep `bytes` or `view` across a call into SQLite, because growing the memory detaches them.
 
-import { outOfMemory } from "./codes.js";
+import { Code, outOfMemory, sqliteError } from "./codes.js";
 import { LocalTime } from "./local-time.js";
 import { type CApi, type Pointer, type WasmMemory, type WasmModule, wasm } from "./wasm.js";
 
@@ -30,7 +30,7 @@ export class Instance {
   mayGrow: ((bytes: number) => boolean) | null = null;
 
   constructor(module: WasmModule) {
-    this.#memory = new wasm.Memory({ initial: INITIAL_BYTES / PAGE_BYTES, maximum: MOST_BYTES / PAGE_BYTES });
+    this.#memory = reserveMemory();
     this.bytes = Buffer.from(this.#memory.buffer);
     this.view = new DataView(this.#memory.buffer);
     this.api = new wasm.Instance<CApi>(module, this.#importsOf(module)).exports;
@@ -124,6 +124,18 @@ export class Instance {
     const index = table.grow(1);
     table.set(index, adapter.exports.f);
     return index;
+  }
+}
+
+function reserveMemory(): WasmMemory {
+  try {
+    return new wasm.Memory({ initial: INITIAL_BYTES / PAGE_BYTES, maximum: MOST_BYTES / PAGE_BYTES });
+  } catch (error) {
+    if (!(error instanceof RangeError)) throw error;
+    throw sqliteError(
+      Code.NOMEM,
+      `SQLite cannot reserve its memory (${error.message}). Node.js takes about 10 GiB of address space for each thread that runs SQL: raise that limit (ulimit -v, LimitAS), or start node with --disable-wasm-trap-handler`,
+    );
   }
 }
 

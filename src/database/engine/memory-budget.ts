@@ -101,6 +101,7 @@ export class MemoryBudget implements AnswerMemory {
       own: newCounter(),
       aside: newCounter(),
       guaranteed: newCounter(),
+      earlier: newCounter(),
     });
   }
 
@@ -126,6 +127,7 @@ export interface SharedAccount {
   readonly own: Int32Array;
   readonly aside: Int32Array;
   readonly guaranteed: Int32Array;
+  readonly earlier: Int32Array;
 }
 
 /** One worker's part of the budget. The replica sees it too, and gives it back when the worker has ended. */
@@ -150,11 +152,17 @@ export class MemoryAccount {
     Atomics.store(this.shared.guaranteed, 0, unitsOf(bytes));
   }
 
+  /** The earlier results of the running read's response hold this much, and no wait can free it. */
+  noteEarlier(bytes: number): void {
+    Atomics.store(this.shared.earlier, 0, unitsOf(bytes));
+  }
+
   /** `bytes` must be whole KiB. Returns the error for the statement if they are not free. */
   take(bytes: number, need: Need): SqlError | null {
-    const { totalBytes, used, own, guaranteed } = this.shared;
+    const { totalBytes, used, own, guaranteed, earlier } = this.shared;
     const limit = limitFor(need, totalBytes);
-    if (this.bytes + bytes + (need === "growth" ? this.asideBytes : 0) > limit)
+    const ofResponse = UNIT * Atomics.load(earlier, 0) + this.bytes + bytes;
+    if (ofResponse + (need === "growth" ? this.asideBytes : 0) > limit)
       return tooBig(
         `the response would exceed the ${formatSize(limit)} of memory that this process allows for all responses: ask for fewer rows or shorter values, or give the process more memory`,
       );

@@ -3,6 +3,7 @@
 
 import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
+import { SqlError } from "../../sql/queries/sql-error.js";
 import type { Snapshot } from "../blocks/blocks.js";
 import { IN_PLACE_BYTES } from "../engine/connection.js";
 import type { MemoryBudget } from "../engine/memory-budget.js";
@@ -64,8 +65,8 @@ export class InPlace {
       return this.#run({ ...task, timeoutMs: READ_MS, mostBytes }, snapshot);
     } catch (error) {
       this.discard();
-      // The stack has overflowed. That of a worker is larger.
-      if (error instanceof RangeError) return null;
+      // The stack has overflowed, and that of a worker is larger. Or this thread has no room for an engine.
+      if (error instanceof RangeError || error instanceof SqlError) return null;
       throw error;
     }
   }

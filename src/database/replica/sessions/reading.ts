@@ -2,6 +2,7 @@
 
 import { pause } from "../../../library/for-products/replicas.js";
 import { freeChunks } from "../../../sql/queries/packed-rows.js";
+import { memoryOf } from "../../../sql/queries/results.js";
 import { busy } from "../../../sql/queries/sql-error.js";
 import type { Snapshot } from "../../blocks/blocks.js";
 import { MEMORY_IS_TAKEN } from "../../engine/memory-budget.js";
@@ -13,9 +14,10 @@ import { type Done, doneOn } from "./writers.js";
 
 const AGAIN_MS = 250;
 
-/** How long the reads of one pipeline have waited for memory, which its own earlier results may hold. */
+/** How long the reads of one pipeline have waited for memory, and how much their results hold. */
 export interface MemoryWait {
   ms: number;
+  heldBytes?: number;
 }
 
 export interface Read {
@@ -31,6 +33,13 @@ export interface Read {
 
 /** For a stream without temporary objects. */
 export async function readAnywhere(context: Context, read: Read): Promise<Done> {
+  const done = await readWithMemory(context, read);
+  const { waited } = read;
+  if (waited !== undefined) waited.heldBytes = (waited.heldBytes ?? 0) + memoryOf(done.result.results);
+  return done;
+}
+
+async function readWithMemory(context: Context, read: Read): Promise<Done> {
   const result =
     read.needsWorker || context.pages.isDiskBusy()
       ? null
@@ -54,6 +63,7 @@ async function readInWorker(context: Context, read: Read, isGuaranteed: boolean)
   const { threads, memoryShares } = context;
   const thread = await threads.takeReader(read.client, read.owner);
   thread.memory.guarantee(isGuaranteed ? memoryShares.guaranteeFor(read.owner, threads.memoryOfReads()) : 0);
+  thread.memory.noteEarlier(read.waited?.heldBytes ?? 0);
   const done = await readOn(context, thread, read);
   if (done.result.failure?.message !== MEMORY_IS_TAKEN) return done;
   for (const { packed } of done.result.results) freeChunks(packed);

@@ -56,7 +56,8 @@ export function nodeThreads(
         signals: signals.words,
         memory: signals.memory.shared,
       });
-      worker.on("message", onReply).on("error", onDeath).on("messageerror", onDeath);
+      const onError = (error: unknown): void => onDeath(error, true);
+      worker.on("message", onReply).on("error", onError).on("messageerror", onError);
       worker.on("exit", (status) => {
         close();
         onDeath(new Error(`it has exited with status ${status}`));

@@ -15,7 +15,8 @@ export interface ThreadPlatform {
 /** Never called from within a method of the port. */
 export interface WorkerEvents {
   onReply(reply: Reply): void;
-  onDeath(cause: unknown): void;
+  /** `hasThrown` tells a worker that has failed by itself from one that was ended from outside. */
+  onDeath(cause: unknown, hasThrown?: boolean): void;
 }
 
 export interface WorkerPort {

@@ -2,7 +2,7 @@
 // is up or its client has gone; if it is stuck in one call of a function, the worker is terminated.
 import { assert } from "../../../base/assert.js";
 import type { Clock } from "../../../base/clock.js";
-import { messageOf } from "../../../base/thrown.js";
+import { isError, messageOf } from "../../../base/thrown.js";
 import { memoryOf } from "../../../sql/queries/results.js";
 import { busy, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Piece } from "../../blocks/changes/overlay.js";
@@ -71,7 +71,7 @@ export class Thread {
     this.usedAt = context.clock.now();
     this.#port = context.platform.start(this.#signals, {
       onReply: (reply) => this.#onReply(reply),
-      onDeath: (cause) => this.#onDeath(cause),
+      onDeath: (cause, hasThrown = false) => this.#onDeath(cause, hasThrown),
     });
   }
 
@@ -170,14 +170,17 @@ export class Thread {
       memory.bytes + memory.asideBytes > IDLE_SHARE * this.#context.memory.totalBytes;
   }
 
-  #onDeath(cause: unknown): void {
+  #onDeath(cause: unknown, hasThrown: boolean): void {
     if (!this.isAlive) return;
     const reason = messageOf(cause);
     this.#context.report(`a database worker thread failed, and is being replaced: ${reason}`, cause);
-    this.#endFor(
-      this.#signals.task,
-      sqliteError(Code.INTERNAL, `the statement crashed its worker thread (${reason}): simplify it`),
-    );
+    const { task } = this.#signals;
+    if (hasThrown && task < 0) void this.end(failedOutsideStatement(cause));
+    else
+      this.#endFor(
+        task,
+        sqliteError(Code.INTERNAL, `the statement crashed its worker thread (${reason}): simplify it`),
+      );
   }
 
   #endFor(task: number, error: SqlError): void {
@@ -209,4 +212,13 @@ export class Thread {
     if (isGone) this.#watched.dueAt = Math.min(this.#watched.dueAt, now);
     if (now >= this.#watched.dueAt + GRACE_MS) this.#endFor(task, isGone ? abandoned() : timedOut(timeoutMs));
   }
+}
+
+/** It is not `SQLITE_BUSY`: a worker that cannot start, or cannot finish a draft, would fail again on a retry. */
+function failedOutsideStatement(cause: unknown): SqlError {
+  const lacksMemory = isError(cause) && "code" in cause && cause.code === "SQLITE_NOMEM";
+  return sqliteError(
+    lacksMemory ? Code.NOMEM : Code.INTERNAL,
+    `a worker thread of the database has failed, and nothing was written: ${messageOf(cause)}`,
+  );
 }
