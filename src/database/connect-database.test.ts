@@ -66,6 +66,15 @@ test("client lost: a transaction fails until it is ended, and the connection goe
   for (const pragma of ["foreign_keys", "recursive_triggers"]) assert.equal(await run(`PRAGMA ${pragma}`), 1);
 });
 
+test("a connection remembers the pragmas that have no effect, also through a failover", async (t) => {
+  const { run, failOver } = await scene(t);
+  assert.equal(await run("PRAGMA journal_mode = MEMORY"), "memory");
+  await run("PRAGMA synchronous = OFF");
+  await run("PRAGMA foreign_keys = OFF");
+  await failOver();
+  assert.deepEqual([await run("PRAGMA journal_mode"), await run("PRAGMA synchronous")], ["memory", 0]);
+});
+
 test("client temporary: a statement does not reach the table that a lost temporary one was hiding", async (t) => {
   const { run, failOver } = await scene(t);
   for (const sql of [INSERT, "CREATE TEMP TABLE t (a)"]) await run(sql);

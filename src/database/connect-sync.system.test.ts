@@ -256,3 +256,17 @@ test("close frees a connection whose function refers to it, and the functions of
   });
   assert.equal(kept.open, false);
 });
+
+test("pragmas that programs check answer with what was set, and a rollback still works", (t) => {
+  const { db } = open(t);
+  assert.deepEqual(db.pragma("journal_mode = WAL"), [{ journal_mode: "wal" }]);
+  assert.deepEqual(db.prepare("PRAGMA journal_mode = OFF").get(), { journal_mode: "off" });
+  assert.deepEqual(db.pragma("synchronous = NORMAL"), []);
+  assert.deepEqual(db.pragma("wal_autocheckpoint = -5"), [{ wal_autocheckpoint: 0 }]);
+  db.exec("PRAGMA temp_store = MEMORY; BEGIN; INSERT INTO t VALUES (1); ROLLBACK");
+  assert.deepEqual(column(db), []);
+  assert.deepEqual(db.pragma("synchronous"), [{ synchronous: 1 }]);
+  assert.deepEqual(column(db, "PRAGMA temp_store"), [2]);
+  db.pragma("writable_schema = ON");
+  assert.throws(() => db.prepare("DELETE FROM sqlite_schema"), /writable_schema has no effect/);
+});

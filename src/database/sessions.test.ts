@@ -82,11 +82,11 @@ test("engine tuning: pragmas that tune the file or the locks are answered, and h
     await client.execute(TABLE);
     const stream = client.stream();
     assert.deepEqual((await stream.execute("PRAGMA locking_mode = EXCLUSIVE")).rows, [["normal"]]);
-    assert.deepEqual((await stream.execute("PRAGMA journal_mode = OFF")).rows, [["delete"]]);
+    assert.deepEqual((await stream.execute("PRAGMA journal_mode = OFF")).rows, [["off"]]);
     assert.deepEqual((await stream.execute("PRAGMA hard_heap_limit = 1")).rows, [[0n]]);
     await assert.rejects(
       client.script("BEGIN; PRAGMA writable_schema = ON; DELETE FROM sqlite_schema"),
-      /may not be modified/,
+      /may not be modified.*PRAGMA writable_schema has no effect/,
     );
     const version = await client.rows("PRAGMA data_version");
     await other.client.execute("INSERT INTO t VALUES (1)");
@@ -176,6 +176,24 @@ test("the leader's daily check raises an alarm for a wrong page with a right che
     await follower.client.execute("REINDEX");
     await cluster.sleep(24 * hourMs);
     assert.equal(alarms.size, 0);
+  }));
+
+test("pragmas that programs check answer with what their stream has set, also on another replica", () =>
+  onCluster(async ({ client }, other) => {
+    const stream = client.stream();
+    await stream.execute("PRAGMA Synchronous = NORMAL");
+    await stream.execute("PRAGMA main.cache_size = -64000");
+    await stream.execute("PRAGMA temp.cache_size = 5");
+    await stream.pipeline({ type: "describe", sql: "PRAGMA synchronous = OFF" });
+    assert.deepEqual((await stream.execute("PRAGMA journal_mode('truncate')")).rows, [["truncate"]]);
+    assert.deepEqual((await stream.execute("PRAGMA journal_mode = nonsense")).rows, [["truncate"]]);
+    const moved = other.client.stream();
+    moved.baton = stream.baton;
+    assert.deepEqual((await moved.execute("PRAGMA synchronous")).rows, [[1n]]);
+    assert.deepEqual((await moved.execute("PRAGMA cache_size")).rows, [[-64_000n]]);
+    assert.deepEqual(await client.rows("PRAGMA synchronous"), [[2n]]);
+    assert.deepEqual(await client.rows("PRAGMA journal_mode"), [["wal"]]);
+    await assert.rejects(client.execute("CREATE TABLE sqlite_mine (a)"), /reserved.*writable_schema/);
   }));
 
 test("a baton carries the stream's values to another replica, and nothing else", () =>

@@ -55,7 +55,8 @@ export class Facts {
   readonly functions = new Set<string>();
   inserts = false;
   droppedTable: string | null = null;
-  pragma: { readonly name: string; readonly argument: string | null } | null = null;
+  pragma: { readonly name: string; readonly argument: string | null; readonly isOfTemp: boolean } | null =
+    null;
   /** FTS5 keeps its settings in the connection too, and does not promise that a rollback undoes them there. */
   configuresVirtualTable = false;
 
@@ -89,15 +90,15 @@ export class Facts {
           "ATTACH and VACUUM INTO cannot be used, because SQL cannot access other files: use temporary tables, or extractDatabase for a copy",
         );
       case Action.pragma:
-        return this.#authorizePragma(first!.toLowerCase(), second);
+        return this.#authorizePragma(first!.toLowerCase(), second, schema === "temp");
       default:
         return ALLOW;
     }
   }
 
-  #authorizePragma(name: string, argument: string | null): number {
+  #authorizePragma(name: string, argument: string | null, isOfTemp: boolean): number {
     // Virtual tables run pragmas of their own.
-    if (this.verb === "PRAGMA" || this.verb === "EXPLAIN") this.pragma ??= { name, argument };
+    if (this.verb === "PRAGMA" || this.verb === "EXPLAIN") this.pragma ??= { name, argument, isOfTemp };
     return argument === null || STREAM_PRAGMAS.has(name) || PRAGMAS_THAT_RUN.has(name) ? ALLOW : IGNORE;
   }
 }

@@ -2,6 +2,7 @@
 // SQL functions for them get their results from here.
 import type { Counter } from "./engine.js";
 import type { Handle } from "./handle.js";
+import { rememberedAnswer, valueToRemember } from "./remembered-pragmas.js";
 import { NEW_STREAM, STREAM_PRAGMAS, type StreamValues } from "./stream-values.js";
 
 /** SQLite turns it off by itself when a transaction ends. */
@@ -28,6 +29,7 @@ export class CarriedValues {
   set(values: StreamValues): void {
     const { api, db } = this.#handle;
     for (const name of Object.keys({ ...this.#pragmas, ...values.pragmas })) {
+      if (!STREAM_PRAGMAS.has(name)) continue;
       if (this.#pragmas[name] === values.pragmas[name] && name !== FLEETING) continue;
       const value = values.pragmas[name] ?? STREAM_PRAGMAS.get(name);
       this.#handle.rows(`PRAGMA ${name} = ${name === "secure_delete" && value === 2 ? "FAST" : value}`);
@@ -59,6 +61,17 @@ export class CarriedValues {
     const pragmas = { ...this.#pragmas, [name]: Number(this.#handle.rows(question)[0]![0]) };
     if (pragmas[name] === STREAM_PRAGMAS.get(name)) delete pragmas[name];
     this.#pragmas = pragmas;
+  }
+
+  /** Call this for any pragma that has run with an argument. */
+  remember(name: string, argument: string): void {
+    const value = valueToRemember(name, argument);
+    if (value !== undefined) this.#pragmas = { ...this.#pragmas, [name]: value };
+  }
+
+  /** As `rememberedAnswer` says. */
+  answerFor(name: string): string | null {
+    return rememberedAnswer(name, this.#pragmas);
   }
 
   counter(name: Counter): bigint {

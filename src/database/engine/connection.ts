@@ -82,6 +82,9 @@ const OF_SCHEMA = ["CREATE", "DROP", "ALTER", "VACUUM"];
 /** Others, above all pragmas, do a part of their work when they are compiled. */
 const CACHED = [...OF_ROWS, "SELECT", "VALUES", "BEGIN", "COMMIT", "ROLLBACK"];
 const QUOTED_TEXT = "should this be a string literal in single-quotes?";
+/** SQLite's errors that `PRAGMA writable_schema` would prevent on a local file. */
+const OF_PROTECTED_SCHEMA =
+  /^table sqlite_(?:temp_)?master may not be modified$|^object name reserved for internal use: sqlite_/i;
 /**
  * What `.dump` of sqlite3 may write, and has no effect here. SQLite makes `sqlite_sequence` when it needs it, and this
  * build keeps only the statistics in `sqlite_stat1`.
@@ -287,10 +290,14 @@ export class Connection {
         this.handle.turn("foreignKeys", meansOn(argument));
       this.values.readPragma(name);
     }
-    return { prepared: orThrow(prepared), facts };
+    if (prepared instanceof SqlError) throw namingWritableSchema(prepared);
+    return { prepared, facts };
   }
 
   #run({ prepared, facts }: Compiled, sql: string, conditions: Conditions, execution: Execution): boolean {
+    const { pragma } = facts;
+    if (facts.verb === "PRAGMA" && pragma?.argument && !pragma.isOfTemp)
+      this.values.remember(pragma.name, pragma.argument);
     const substitute = this.#substituteFor(facts);
     if (substitute !== null) return this.perform(substitute, conditions, execution);
     const writes = !prepared.isReadOnly && facts.verb !== "PRAGMA";
@@ -342,7 +349,7 @@ export class Connection {
       return PRAGMAS_THAT_ANSWER.has(pragma.name) ? `PRAGMA ${pragma.name}` : null;
     // This build lacks it.
     if (pragma.name === "encoding") return "SELECT 'UTF-8' AS encoding";
-    if (pragma.name !== "data_version") return null;
+    if (pragma.name !== "data_version") return this.values.answerFor(pragma.name);
     try {
       // SQLite's own number can only be compared on one connection.
       return `SELECT ${this.file.changeCounter()} AS data_version`;
@@ -439,5 +446,14 @@ function namingOption({ message }: SqlError): SqlError {
   return sqliteError(
     Code.ERROR,
     `${message} If you cannot change the SQL, set the doubleQuotedText option, or the server's --double-quoted-text`,
+  );
+}
+
+/** The pragma may have been set by an earlier request, so it is named whether or not this stream has seen it. */
+function namingWritableSchema(error: SqlError): SqlError {
+  if (!OF_PROTECTED_SCHEMA.test(error.message)) return error;
+  return sqliteError(
+    error.rawCode,
+    `${error.message} (PRAGMA writable_schema has no effect on a replicated database: change your own tables with ALTER TABLE, or rebuild them)`,
   );
 }

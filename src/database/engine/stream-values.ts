@@ -1,7 +1,8 @@
 // What a stream keeps between statements, as plain data. It is set on whichever connection runs the next one.
+import { REMEMBERED_PRAGMAS } from "./remembered-pragmas.js";
 
 export interface StreamValues {
-  /** Those of `STREAM_PRAGMAS` that differ from their default. */
+  /** Those of `STREAM_PRAGMAS` that differ from their default, and the `REMEMBERED_PRAGMAS` that were set. */
   readonly pragmas: Readonly<Record<string, number>>;
   readonly rowid: bigint;
   readonly changes: bigint;
@@ -54,6 +55,11 @@ export function withForeignKeys(values: StreamValues, areOn: boolean): StreamVal
 }
 
 const AS_TEXT = /^([01])([01])\.(-?\d{1,19})\.(\d{1,18})\.(\d{1,18})((?:\.[a-z_]+=\d{1,10})*)$/;
+/**
+ * Replicas and clients of 0.7.0 refuse a name that they do not know, but of a repeated one they take the last value. So
+ * a remembered pragma is written as two further values of this one, before its own: its position, and its 32 bits.
+ */
+const CARRIER = "count_changes";
 
 export function encodeValues({
   pragmas,
@@ -63,7 +69,12 @@ export function encodeValues({
   hasInserted,
   hasWritten,
 }: StreamValues): string {
-  const settings = Object.entries(pragmas).map(([name, value]) => `${name}=${value}`);
+  const carried = REMEMBERED_PRAGMAS.flatMap((name, i) => (name in pragmas ? [i, pragmas[name]! >>> 0] : []));
+  const own = Object.entries(carried.length === 0 ? pragmas : { [CARRIER]: 0, ...pragmas });
+  const settings = [
+    ...carried.map((value) => `${CARRIER}=${value}`),
+    ...own.filter(([name]) => STREAM_PRAGMAS.has(name)).map(([name, value]) => `${name}=${value}`),
+  ];
   return [`${Number(hasInserted)}${Number(hasWritten)}`, rowid, changes, totalChanges, ...settings].join(".");
 }
 
@@ -76,8 +87,18 @@ export function decodeValues(text: string): StreamValues | null {
     .slice(1)
     .map((setting) => setting.split("="));
   if (!settings.every(([name]) => STREAM_PRAGMAS.has(name!))) return null;
+  const pragmas: Record<string, number> = Object.fromEntries(
+    settings.map(([name, value]) => [name, Number(value)]),
+  );
+  if (pragmas[CARRIER] === 0) delete pragmas[CARRIER];
+  const carried = settings.filter(([name]) => name === CARRIER).map(([, value]) => Number(value));
+  for (let i = 0; i + 2 < carried.length; i += 2) {
+    // A later release may remember more.
+    const name = REMEMBERED_PRAGMAS[carried[i]!];
+    if (name !== undefined) pragmas[name] = carried[i + 1]! | 0;
+  }
   return {
-    pragmas: Object.fromEntries(settings.map(([name, value]) => [name, Number(value)])),
+    pragmas,
     rowid: BigInt.asIntN(64, BigInt(rowid!)),
     changes: BigInt(changes!),
     totalChanges: BigInt(totalChanges!),
