@@ -10,7 +10,7 @@ import * as schema from "./schema.ts";
 
 const id = Number(process.argv[2]);
 const members = { 1: "127.0.0.1:7001", 2: "127.0.0.1:7002", 3: "127.0.0.1:7003" };
-const database = openDatabase({ id, members, dataDir: `data/blog-${id}` });
+const database = openDatabase({ id, members, dataDir: `data/blog-${id}`, fileName: "synod" });
 database.on("leader", ({ leader }) => leader === id && console.log("leading"));
 await database.ready({ signal: AbortSignal.timeout(60_000) });
 void database.crashed.then((error) => Promise.reject(error)); // ends the process

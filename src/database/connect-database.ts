@@ -11,6 +11,7 @@ import { SqlError } from "../sql/queries/sql-error.js";
 import type { ConnectedDatabase, ConnectOptions } from "./client/api.js";
 import { DatabaseClient } from "./client/database-client.js";
 import { nodeTransport } from "./client/node-transport.js";
+import { FileNames } from "./program/file-names.js";
 import { sqlite3Of } from "./program/sqlite3/module.js";
 import { checkWatch } from "./program/watch-options.js";
 
@@ -33,9 +34,10 @@ import { checkWatch } from "./program/watch-options.js";
  * ```
  */
 export function connectDatabase(options: ConnectOptions): ConnectedDatabase {
-  checkKnown("connectDatabase", options, ["urls", "authToken", "ca", "failoverTimeoutMs"]);
+  checkKnown("connectDatabase", options, ["urls", "authToken", "ca", "failoverTimeoutMs", "fileName"]);
   const { authToken, ca, failoverTimeoutMs = 15_000 } = options;
   const urls = checkUrls(options.urls);
+  const fileNames = new FileNames(options.fileName);
   const client = new DatabaseClient(nodeTransport(ca === undefined ? undefined : readCa(ca, urls)), {
     urls,
     token: tokenSource(authToken),
@@ -45,7 +47,7 @@ export function connectDatabase(options: ConnectOptions): ConnectedDatabase {
   return {
     fetch: fetchOf(client.service),
     prismaFetch: prismaFetchOf(client.service),
-    sqlite3: sqlite3Of(client),
+    sqlite3: sqlite3Of(client, fileNames),
     watch(query, given = {}) {
       checkWatch(query, given);
       return client.watch(query, given.tables ?? null, given.signal);

@@ -7,7 +7,7 @@ import { firstReadings, providersIn, queueChannel, withRegistry } from "../libra
 import { setImmediate } from "../runtime/timers.js";
 import { attachFile } from "./blocks/sharing/attached-file.js";
 import { PAGE_SIZES } from "./blocks/sizes.js";
-import { IN_MEMORY, type Setup, type SqlOptions } from "./border/setup.js";
+import { IN_MEMORY, type Setup } from "./border/setup.js";
 import { SharedState } from "./border/shared-state.js";
 import { sqliteModule } from "./engine/sqlite-module.js";
 import type { DatabaseOptions, ReplicatedDatabase } from "./program/api.js";
@@ -16,7 +16,7 @@ import { facadeOf } from "./program/facade.js";
 import { addMetrics } from "./program/metrics.js";
 import { processBudget, readClock } from "./program/node-program.js";
 import { type Opened, openOnce } from "./program/open-databases.js";
-import { checkReplicaOptions, OPTIONS, type OptionsOfReplica, splitOptions } from "./program/options.js";
+import { checkReplicaOptions, OPTIONS, type SplitOptions, splitOptions } from "./program/options.js";
 import { ProgramSide } from "./program/program-side.js";
 import { RemoteReplica, type ReplicaHost } from "./program/remote-replica.js";
 import { startInThread } from "./program/replica-thread.js";
@@ -51,10 +51,11 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
     const database: Record<keyof ReplicatedDatabase, unknown> = standIn();
     return database as ReplicatedDatabase;
   }
-  const { sql, rest } = splitOptions(withRegistry(withAbsolutePaths(options, IN_MEMORY)));
+  const split = splitOptions(withRegistry(withAbsolutePaths(options, IN_MEMORY)));
+  const { rest } = split;
   // The methods of a network cannot go to another thread.
   const open = (): Opened<ReplicatedDatabase> =>
-    start(rest, sql, rest.network ? startInThisThread : startInThread);
+    start(split, rest.network ? startInThisThread : startInThread);
   return rest.dataDir === IN_MEMORY ? open().database : openOnce(rest, open);
 }
 
@@ -66,9 +67,8 @@ export interface ServedDatabase extends ReplicatedDatabase {
 
 /** For `synod sql serve`, whose event loop has no other work. */
 export function openServedDatabase(options: DatabaseOptions): ServedDatabase {
-  const { sql, rest } = splitOptions(options);
   let host: LocalHost;
-  const { database, replica } = start(rest, sql, (setup) => {
+  const { database, replica } = start(splitOptions(options), (setup) => {
     host = startInThisThread(setup);
     return host;
   });
@@ -93,8 +93,7 @@ function startInThisThread(setup: Setup): LocalHost {
 }
 
 function start(
-  options: OptionsOfReplica,
-  sql: SqlOptions,
+  { sql, fileNames, rest: options }: SplitOptions,
   startHost: (setup: Setup) => ReplicaHost,
 ): Opened<ReplicatedDatabase> & { readonly replica: RemoteReplica } {
   const checked = checkReplicaOptions(options);
@@ -135,5 +134,9 @@ function start(
     throw error;
   }
   const sync = syncAccessOf(program, setup, host.takeDelivery);
-  return { database: facadeOf(program, sync, checked.isLone), isOpen: () => replica.isOpen, replica };
+  return {
+    database: facadeOf(program, sync, checked.isLone, fileNames),
+    isOpen: () => replica.isOpen,
+    replica,
+  };
 }

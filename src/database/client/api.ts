@@ -16,6 +16,8 @@ export interface ConnectOptions {
    * attempt on each replica does not count. Default: 15,000.
    */
   readonly failoverTimeoutMs?: number | undefined;
+  /** The only file name that `sqlite3` may open, as in `openDatabase`. */
+  readonly fileName?: string | undefined;
 }
 
 /** A database whose replicas are in other processes. */

@@ -20,6 +20,11 @@ export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" |
    * without files, for tests.
    */
   readonly dataDir: string;
+  /**
+   * The only file name that `sqlite3` and `betterSqlite3` may open, compared as a resolved path. No such file is made.
+   * Without it, every name means this database, and a second name raises a process warning.
+   */
+  readonly fileName?: string | undefined;
   /** Milliseconds that a writer waits for the others, before it fails with `SQLITE_BUSY`. Default: 15,000. */
   readonly busyTimeoutMs?: number | undefined;
   /** Milliseconds without a statement after which a transaction that may write is rolled back. Default: 5,000. */

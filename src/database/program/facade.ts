@@ -6,6 +6,7 @@ import { checkExclusiveWork } from "../../sql/writers/nesting.js";
 import { HOW_TO_GROW } from "../border/setup.js";
 import type { ReplicatedDatabase } from "./api.js";
 import { betterSqlite3Of, Database } from "./better-sqlite3/database.js";
+import type { FileNames } from "./file-names.js";
 import { Listeners } from "./listeners.js";
 import { watch } from "./live-query.js";
 import type { ProgramSide } from "./program-side.js";
@@ -13,7 +14,12 @@ import { sqlite3Of } from "./sqlite3/module.js";
 import type { SyncAccess } from "./sync/node-sync.js";
 import { checkWatch } from "./watch-options.js";
 
-export function facadeOf(program: ProgramSide, sync: () => SyncAccess, isLone: boolean): ReplicatedDatabase {
+export function facadeOf(
+  program: ProgramSide,
+  sync: () => SyncAccess,
+  isLone: boolean,
+  fileNames: FileNames,
+): ReplicatedDatabase {
   const { replica, service, exclusive } = program;
   const { remote } = replica;
   const ports = new Listeners(replica);
@@ -34,13 +40,13 @@ export function facadeOf(program: ProgramSide, sync: () => SyncAccess, isLone: b
     measurements: () => remote.readings.measurements,
     fetch: fetchOf(service),
     prismaFetch: prismaFetchOf(service),
-    sqlite3: sqlite3Of(program),
+    sqlite3: sqlite3Of(program, fileNames),
     connectSync(options) {
       if (typeof options === "string")
         throw new TypeError("connectSync takes no file name, because the data is in dataDir: leave it out");
       return new Database(sync(), options);
     },
-    betterSqlite3: betterSqlite3Of(sync),
+    betterSqlite3: betterSqlite3Of(sync, fileNames),
     async exclusively(work) {
       checkExclusiveWork(work);
       return exclusive.run((shared) => work({ fetch: fetchOf(shared) }));

@@ -13,6 +13,7 @@ import { wholeNumber } from "../../sql/api/listen-options.js";
 import { IN_MEMORY, NO_ADDRESS, type Setup, type SqlOptions } from "../border/setup.js";
 import type { EngineSettings } from "../engine/settings.js";
 import type { DatabaseOptions } from "./api.js";
+import { FileNames } from "./file-names.js";
 
 export const OPTIONS = [
   ...REPLICA_OPTIONS.filter((name) => name !== "machine" && name !== "storage"),
@@ -22,6 +23,7 @@ export const OPTIONS = [
   "maxAgeMs",
   "slowStatementMs",
   "doubleQuotedText",
+  "fileName",
 ];
 
 /** With any of these, a missing `members` is a mistake, and each process would silently get a database of its own. */
@@ -37,10 +39,16 @@ const OF_CLUSTERS = [
   "secret",
 ] as const;
 
-export type OptionsOfReplica = Omit<DatabaseOptions, keyof SqlOptions | keyof EngineSettings>;
+export type OptionsOfReplica = Omit<DatabaseOptions, keyof SqlOptions | keyof EngineSettings | "fileName">;
+
+export interface SplitOptions {
+  readonly sql: SqlOptions;
+  readonly fileNames: FileNames;
+  readonly rest: OptionsOfReplica;
+}
 
 /** Checks those that are about SQL, and `dataDir`. */
-export function splitOptions(options: DatabaseOptions): { sql: SqlOptions; rest: OptionsOfReplica } {
+export function splitOptions(options: DatabaseOptions): SplitOptions {
   const {
     busyTimeoutMs = 15_000,
     idleTransactionMs = 5000,
@@ -48,6 +56,7 @@ export function splitOptions(options: DatabaseOptions): { sql: SqlOptions; rest:
     maxAgeMs = 0,
     slowStatementMs = 1000,
     doubleQuotedText = false,
+    fileName,
     ...rest
   } = options;
   if (typeof rest.dataDir !== "string" || rest.dataDir === "")
@@ -64,7 +73,7 @@ export function splitOptions(options: DatabaseOptions): { sql: SqlOptions; rest:
     maxAgeMs: maxAgeMs === 0 ? 0 : wholeNumber("maxAgeMs", maxAgeMs, MAX_TIMER_MS),
     slowStatementMs: wholeNumber("slowStatementMs", slowStatementMs, MAX_TIMER_MS),
   };
-  return { sql, rest };
+  return { sql, fileNames: new FileNames(fileName), rest };
 }
 
 /** The result lacks `logger`, `metrics` and `credentials`, which stay with the program. */

@@ -4,6 +4,6 @@ import { connectDatabase } from "synod/database";
 const urls = ["http://127.0.0.1:7021", "http://127.0.0.1:7022", "http://127.0.0.1:7023"];
 export const id = Number(process.argv[2]);
 export const database = {
-  ...connectDatabase({ urls, authToken: process.env.SYNOD_TOKEN }),
+  ...connectDatabase({ urls, authToken: process.env.SYNOD_TOKEN, fileName: "synod" }),
   exclusively: (work) => work(),
 };

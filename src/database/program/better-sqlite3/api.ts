@@ -128,7 +128,7 @@ interface SqliteErrorClass extends Omit<ErrorConstructor, "prototype"> {
   new (message: string, code: string): Error & { code: string };
 }
 
-/** What the package better-sqlite3 exports. The file's name is ignored. */
+/** What the package better-sqlite3 exports. The option `fileName` says which file it may open. */
 export interface BetterSqlite3Module {
   new (filename?: unknown, options?: SyncOptions): SyncDatabase;
   (filename?: unknown, options?: SyncOptions): SyncDatabase;

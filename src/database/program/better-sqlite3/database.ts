@@ -2,6 +2,7 @@
 import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
 import { IN_MEMORY } from "../../border/setup.js";
 import type { UserFunction } from "../../engine/user-functions.js";
+import type { FileNames } from "../file-names.js";
 import type { SyncAccess } from "../sync/node-sync.js";
 import { SyncSession } from "../sync/sync-session.js";
 import type { BetterSqlite3Module, SyncDatabase } from "./api.js";
@@ -16,7 +17,7 @@ const DEFAULT_TIMEOUT_MS = 5000;
 /** `Database` has no private members, because programs call its methods on a `Proxy`, which would lack them. */
 const LINK = Symbol("link");
 
-export function betterSqlite3Of(access: () => SyncAccess): BetterSqlite3Module {
+export function betterSqlite3Of(access: () => SyncAccess, fileNames: FileNames): BetterSqlite3Module {
   // Like the package, it can be called with or without `new`, and be extended.
   function BetterSqlite3(filename?: unknown, options?: unknown): Database {
     const opened = access();
@@ -30,6 +31,8 @@ export function betterSqlite3Of(access: () => SyncAccess): BetterSqlite3Module {
         `"${filename}" would be a private database, but this is the replicated one: give any other file name, such as "synod"`,
         "SQLITE_CANTOPEN",
       );
+    const refusal = fileNames.admit(filename);
+    if (refusal !== null) throw new SqliteError(refusal, "SQLITE_CANTOPEN");
     return Reflect.construct(Database, [opened, options], new.target ?? Database);
   }
   BetterSqlite3.prototype = Database.prototype;

@@ -59,7 +59,7 @@ export interface Sqlite3Database extends Sqlite3Queries<[sql: string]> {
   close(callback?: (error: Sqlite3Error | null) => void): this;
 }
 
-/** A stand-in for the package `sqlite3`. Every file name means the replicated database; `":memory:"` is refused. */
+/** A stand-in for the package `sqlite3`. The option `fileName` says which file it may open; `":memory:"` is refused. */
 export interface Sqlite3Module {
   readonly Database: {
     new (filename: string, callback?: (error: Sqlite3Error | null) => void): Sqlite3Database;

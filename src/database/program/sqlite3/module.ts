@@ -4,6 +4,7 @@ import { queueMicrotask } from "../../../runtime/timers.js";
 import { orThrow, refused } from "../../../sql/queries/sql-error.js";
 import { Code, sqliteError } from "../../engine/codes.js";
 import type { StreamValues } from "../../engine/stream-values.js";
+import { FileNames } from "../file-names.js";
 import type { Sqlite3Database, Sqlite3Module } from "./api.js";
 import { type Callback, Calls, type Sqlite3Connection, takeCallback } from "./calls.js";
 import { Statement } from "./statement.js";
@@ -23,13 +24,13 @@ interface ConnectionSource {
   connect(pragmas: StreamValues["pragmas"]): Sqlite3Connection;
 }
 
-export function sqlite3Of(source: ConnectionSource): Sqlite3Module {
+export function sqlite3Of(source: ConnectionSource, fileNames = new FileNames()): Sqlite3Module {
   const sqlite3: Sqlite3Module = {
     ...Code,
     ...MODES,
     Database: class extends Database {
       constructor(filename: string, ...rest: unknown[]) {
-        super(source, filename, rest);
+        super(source, fileNames, filename, rest);
       }
     },
     verbose: () => sqlite3,
@@ -37,24 +38,27 @@ export function sqlite3Of(source: ConnectionSource): Sqlite3Module {
   return sqlite3;
 }
 
+/** A test would take the real data for its own, and Sequelize would run all transactions on one connection. */
+function refusalOfPrivate(filename: string): string | null {
+  return filename === ":memory:" || filename === ""
+    ? `"${filename}" would be a private database, but this is the replicated one: give any other file name, such as "synod" (in Sequelize, as storage)`
+    : null;
+}
+
 class Database extends EventEmitter implements Sqlite3Database {
   readonly #calls: Calls;
   readonly filename: string;
   open = false;
 
-  constructor(source: ConnectionSource, filename: string, rest: unknown[]) {
+  constructor(source: ConnectionSource, fileNames: FileNames, filename: string, rest: unknown[]) {
     super();
     const callback = takeCallback(rest);
     const [mode] = rest;
     const isReadOnly = typeof mode === "number" && (mode & MODES.OPEN_READONLY) !== 0;
     this.filename = filename;
     this.#calls = new Calls(source.connect({ foreign_keys: 0, ...(isReadOnly && { query_only: 1 }) }));
-    // A test would take the real data for its own, and Sequelize would run all transactions on one connection.
-    if (filename === ":memory:" || filename === "")
-      this.#calls.refusal = sqliteError(
-        Code.CANTOPEN,
-        `"${filename}" would be a private database, but this is the replicated one: give any other file name, such as "synod" (in Sequelize, as storage)`,
-      );
+    const refusal = refusalOfPrivate(filename) ?? fileNames.admit(filename);
+    if (refusal !== null) this.#calls.refusal = sqliteError(Code.CANTOPEN, refusal);
     this.on("newListener", (event) => {
       if (MISSING_EVENTS.includes(event))
         throw new TypeError(`database.sqlite3 has no event ${event}: use database.watch or slowStatementMs`);

@@ -1,6 +1,7 @@
 // Connections with promises, for the ORMs that take no `sqlite3`. As with better-sqlite3, foreign keys are on, and a
 // query has one statement.
 import { statementsOf } from "../../engine/sql-text.js";
+import { ANY_FILE } from "../file-names.js";
 import type { Sqlite3Database, Sqlite3Module } from "./api.js";
 import type { Row } from "./values.js";
 
@@ -24,7 +25,7 @@ export class Pool {
   }
 
   take(): Sqlite3Database {
-    return this.#idle.pop() ?? new this.#sqlite3.Database("synod").run("PRAGMA foreign_keys = ON");
+    return this.#idle.pop() ?? new this.#sqlite3.Database(ANY_FILE as never).run("PRAGMA foreign_keys = ON");
   }
 
   giveBack(connection: Sqlite3Database): void {
