@@ -54,8 +54,9 @@ export function openDatabase(options: DatabaseOptions): ReplicatedDatabase {
   const split = splitOptions(withRegistry(withAbsolutePaths(options, IN_MEMORY)));
   const { rest } = split;
   // The methods of a network cannot go to another thread.
-  const open = (): Opened<ReplicatedDatabase> =>
-    start(split, rest.network ? startInThisThread : startInThread);
+  const startHost = rest.network ? startInThisThread : startInThread;
+  const open = (followsOwnReplica = false): Opened<ReplicatedDatabase> =>
+    start(split, (setup) => startHost({ ...setup, followsOwnReplica }));
   return rest.dataDir === IN_MEMORY ? open().database : openOnce(rest, open);
 }
 
@@ -137,6 +138,7 @@ function start(
   return {
     database: facadeOf(program, sync, checked.isLone, fileNames),
     isOpen: () => replica.isOpen,
+    hasDirectory: () => replica.port.isOpen,
     replica,
   };
 }

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
-import type { Worker } from "node:worker_threads";
+import { Worker } from "node:worker_threads";
 import { ROOT } from "../../test/support/checkout.js";
 import { freePort } from "../../test/support/free-port.js";
 import { start } from "../../test/support/process.js";
@@ -195,4 +195,24 @@ test("a limit on the address space is named, with a code that invites no retry, 
     ]).succeeded();
   assert.match(await run(), /^SQLITE_NOMEM: .*ulimit -v.*--disable-wasm-trap-handler/);
   assert.equal((await run("--disable-wasm-trap-handler")).trim(), "written");
+});
+
+test("a worker thread is refused without a wait, but a database that is being closed is waited for", async (t) => {
+  const { database, dataDir, client } = open(t);
+  await client.execute("CREATE TABLE t AS SELECT 7");
+  const source = `${REQUIRE}
+    const { parentPort, workerData: dataDir } = require("node:worker_threads");
+    const told = [];
+    const logger = { info: (_, text) => told.push(text), warn() {}, error() {} };
+    openDatabase({ dataDir, logger }).ready().catch(({ message }) => parentPort.postMessage({ message, told }));`;
+  const [{ message, told }] = await once(new Worker(source, { eval: true, workerData: dataDir }), "message");
+  assert.match(message, /another thread of this process: .*by messages or through a port/);
+  assert.doesNotMatch(told.join(), /waiting/);
+
+  void database.close();
+  const logger = { info() {}, warn() {}, error() {} };
+  const next = open(t, { dataDir, logger });
+  // The first database hears of its close only when this callback ends, and the next one starts meanwhile.
+  assert.throws(() => next.database.connectSync({ timeout: 1500 }).exec("SELECT 1"), { code: "SQLITE_BUSY" });
+  assert.deepEqual(await next.client.rows("SELECT * FROM t"), [[7n]]);
 });

@@ -199,6 +199,8 @@ interface OwnProgramOptions {
   readonly checksReplay?: boolean;
   /** Waits a while for a predecessor to free the data directory. A server would be refused for its ports anyway. */
   readonly waitsForLock?: boolean;
+  /** The predecessor is a replica in another thread of this process, which the program is closing. */
+  readonly followsOwnReplica?: boolean;
   /** Only for a replica that shares its event loop with the user's program, and runs on the real clock. */
   readonly reportsBlockedLoop?: boolean;
   /** There can be no other replica, so this one need not listen for a leader before it runs itself. */

@@ -129,6 +129,7 @@ export function startReplica<Command, Result, Query, Answer>(
     () => replica.isClosing,
     // Without this message, a process that was started twice would appear to hang.
     (text) => (logger ? logger.info({ replica: id }, text) : warn(text)),
+    checked.own.followsOwnReplica,
   );
   const replica: Replica<Command, Result, Query, Answer> = new Replica({
     archivesLog: backupPlan?.logEveryMs !== undefined,

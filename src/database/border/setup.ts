@@ -31,6 +31,8 @@ export interface Setup {
   readonly sql: SqlOptions;
   /** It has no port, and can never get another member. */
   readonly isLone: boolean;
+  /** The program is closing a database that still has the directory. */
+  readonly followsOwnReplica?: boolean;
   readonly hasLogger: boolean;
   /** The options whose `credentials` the program has. */
   readonly lent: readonly StoreOption[];

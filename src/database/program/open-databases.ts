@@ -7,6 +7,8 @@ import { basename, dirname, join, resolve } from "node:path";
 export interface Opened<Database> {
   readonly database: Database;
   isOpen(): boolean;
+  /** It is true until the close has ended. Releases before 0.8.0 lack it. */
+  hasDirectory?(): boolean;
 }
 
 const KEY = Symbol.for("synod.openDatabases");
@@ -17,14 +19,18 @@ type Options = { readonly dataDir: string } & { readonly [Name in (typeof IDENTI
 type Entry<Database> = Opened<Database> & { readonly identity: Readonly<Record<string, string>> };
 
 /** Calls `open` unless the directory is open already. Throws a `TypeError` if it is open as another replica. */
-export function openOnce<Database>(options: Options, open: () => Opened<Database>): Database {
+export function openOnce<Database>(
+  options: Options,
+  open: (followsOwnReplica: boolean) => Opened<Database>,
+): Database {
   const holder = globalThis as { [KEY]?: Map<string, Entry<Database>> };
   holder[KEY] ??= new Map();
   const entries = holder[KEY];
-  for (const [path, entry] of entries) if (!entry.isOpen()) entries.delete(path);
+  for (const [path, entry] of entries) if (!entry.isOpen() && !entry.hasDirectory?.()) entries.delete(path);
   const path = realPathOf(resolve(options.dataDir));
   const identity = Object.fromEntries(IDENTITY.map((name) => [name, JSON.stringify(options[name] ?? null)]));
-  const entry = entries.get(path) ?? { ...open(), identity };
+  const earlier = entries.get(path);
+  const entry = earlier?.isOpen() ? earlier : { ...open(earlier !== undefined), identity };
   entries.set(path, entry);
   const differing = IDENTITY.find((name) => entry.identity[name] !== identity[name]);
   if (differing === undefined) return entry.database;

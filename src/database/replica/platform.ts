@@ -32,7 +32,12 @@ export interface DatabasePlatform {
   watchRoom(replica: PageReplica, context: Context): Promise<void>;
 }
 
-export function nodePlatform({ replica: { dataDir }, sql, module }: Setup): DatabasePlatform {
+export function nodePlatform({
+  replica: { dataDir },
+  sql,
+  module,
+  followsOwnReplica = false,
+}: Setup): DatabasePlatform {
   const isInMemory = dataDir === IN_MEMORY;
   return {
     ofReplica: NODE_PLATFORM,
@@ -40,7 +45,7 @@ export function nodePlatform({ replica: { dataDir }, sql, module }: Setup): Data
       isInMemory
         ? partsInMemory(module)
         : {
-            own: { waitsForLock: true, checksReplay: true },
+            own: { waitsForLock: true, followsOwnReplica, checksReplay: true },
             machine: nodePageMachine(nodeInspector(module, closing)),
           },
     threads: (pages) => nodeThreads(module, sql.engine, pages, isInMemory ? null : pagesFolder(dataDir)),

@@ -9,15 +9,19 @@ import type { LockWait } from "./directory/directory-lock.js";
 const WAIT_MS = 10_000;
 const PAUSE_MS = 100;
 
-/** `tell` is called once, when the wait begins. */
+/**
+ * `tell` is called once, when the wait begins. Another thread of this process is waited for only with
+ * `followsOwnReplica`, because no process manager will stop it.
+ */
 export function waitForPredecessor(
   clock: Timers,
   isClosing: () => boolean,
   tell: (text: string) => void,
+  followsOwnReplica = false,
 ): LockWait {
   let waitedMs = 0;
-  return async (inUse) => {
-    if (waitedMs >= WAIT_MS) return false;
+  return async (inUse, isOwnProcess) => {
+    if (waitedMs >= WAIT_MS || (isOwnProcess && !followsOwnReplica)) return false;
     if (waitedMs === 0) tell(`${inUse}: waiting up to ${WAIT_MS / 1000} s for it to stop`);
     await sleep(clock, PAUSE_MS);
     waitedMs += PAUSE_MS;

@@ -6,6 +6,7 @@ import { once } from "node:events";
 import { chmod, mkdir, readdir, rename, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { Worker } from "node:worker_threads";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { DataDirectoryError } from "../../wal/identity.js";
 import { lockDirectory } from "./directory-lock.js";
@@ -45,6 +46,26 @@ test("another process is refused while the first one runs, but not after kill -9
   await once(child, "exit");
   assert.deepEqual(await readdir(path), ["lock"]);
   await (await lockDirectory(path)).release();
+});
+
+test("another thread is told from a process that only has the same id", async (t) => {
+  const path = join(root, "threads");
+  const module = JSON.stringify(new URL("./directory-lock.js", import.meta.url));
+  const source = `import { lockDirectory } from ${module};
+    await lockDirectory(${JSON.stringify(path)}); console.log("locked"); setInterval(() => {}, 1000);`;
+  const thread = new Worker(new URL(`data:text/javascript,${encodeURIComponent(source)}`), { stdout: true });
+  t.after(() => thread.terminate());
+  await once(thread.stdout, "data");
+  await assert.rejects(lockDirectory(path), /in use by another thread of this process: only one thread/);
+  await thread.terminate();
+
+  const child = spawn(process.execPath, ["--input-type=module", "-e", source], {
+    stdio: ["ignore", "pipe", "inherit"],
+  });
+  t.after(() => child.kill("SIGKILL"));
+  await once(child.stdout, "data");
+  await writeFile(join(path, "lock"), `${process.pid}\n`);
+  await assert.rejects(lockDirectory(path), /in use by process \d+: stop that process/);
 });
 
 test("a process in another container, which does not see our sockets, is also detected", async () => {

@@ -1,6 +1,7 @@
 // Locks a data directory, and says who has it or why it cannot be used. A file in it names the process for users; the
 // lock itself is in `system-lock.ts`.
 
+import { existsSync } from "node:fs";
 import { readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { isNoSpace } from "../../../base/no-space.js";
@@ -14,16 +15,20 @@ import { type DirectoryLock, type Holder, takeSystemLock } from "./system-lock.j
 export { type DirectoryLock, LOCK_NAME };
 
 /**
- * The directories of this process: if it runs two replicas, its own process id would not help the user. Their locks are
+ * The directories of this thread: if it runs two replicas, its own process id would not help the user. Their locks are
  * kept here, because the garbage collector would close their files.
  */
 const heldHere = new Map<string, DirectoryLock | null>();
 
 /**
- * Called while another process has the directory, with a sentence that says so. Resolves with whether to try again, or
- * rejects with `Closed`.
+ * Called while another process or thread has the directory, with a sentence that says so. Resolves with whether to try
+ * again, or rejects with `Closed`.
  */
-export type LockWait = (inUse: string) => Promise<boolean>;
+export type LockWait = (inUse: string, isOwnProcess?: boolean) => Promise<boolean>;
+
+const FOR_THREADS =
+  "only one thread can have it open, so let the others send their work to that thread, by messages or through a port, or give each replica its own data directory";
+const OPEN_FILES = "/proc/self/fd";
 
 const NO_WAIT: LockWait = async () => false;
 
@@ -84,8 +89,11 @@ async function take(path: string, advice: string, wait: LockWait): Promise<Direc
         heldHere.set(id, lock);
         return { release: () => lock.release().finally(() => heldHere.delete(id)) };
       }
-      const inUse = `${path} is in use by ${await nameOf(lock, path)}`;
-      if (!(await wait(inUse))) throw new DataDirectoryError(`${inUse}: ${advice}`);
+      const pid = lock === "near" ? await pidIn(path) : null;
+      const isOwnProcess = pid === process.pid && (await mayHaveOpen(id));
+      const inUse = `${path} is in use by ${isOwnProcess ? "another thread of this process" : nameOf(lock, pid)}`;
+      if (!(await wait(inUse, isOwnProcess)))
+        throw new DataDirectoryError(`${inUse}: ${isOwnProcess ? FOR_THREADS : advice}`);
     }
   } catch (error) {
     heldHere.delete(id);
@@ -93,10 +101,23 @@ async function take(path: string, advice: string, wait: LockWait): Promise<Direc
   }
 }
 
-async function nameOf(holder: Holder, path: string): Promise<string> {
+function nameOf(holder: Holder, pid: number | null): string {
   if (holder === "far") return "a process in another container, or on another machine that shares the disk";
+  return pid === null ? "another process" : `process ${pid}`;
+}
+
+async function pidIn(path: string): Promise<number | null> {
   const text = await readFile(join(path, LOCK_NAME), "latin1").catch(() => "");
-  return /^\d+$/.test(text.trim()) ? `process ${text.trim()}` : "another process";
+  return /^\d+$/.test(text.trim()) ? Number(text) : null;
+}
+
+/** Containers that share a network can have the same process id. On Linux, the holder keeps the directory open. */
+async function mayHaveOpen(id: string): Promise<boolean> {
+  if (!existsSync(OPEN_FILES)) return true;
+  const names = await readdir(OPEN_FILES);
+  // Some have been closed since the listing.
+  const files = await Promise.allSettled(names.map((name) => stat(join(OPEN_FILES, name), { bigint: true })));
+  return files.some((file) => file.status === "fulfilled" && `${file.value.dev}:${file.value.ino}` === id);
 }
 
 async function refusal(path: string, isOwn: boolean, error: NodeJS.ErrnoException): Promise<Error> {
