@@ -118,6 +118,9 @@ function start(
     { clock: new NodeClock(), readClock, shared, readings, logger, metrics, providers: providersIn(options) },
     host,
   );
+  // B5: others count on such a replica, whatever its program does.
+  if (!checked.isLone || checked.replica.admin !== null || checked.replica.backupPlan !== null)
+    replica.keepAlive.hold();
   const program = new ProgramSide(replica, {
     memory,
     host: () => ({ ...NODE_HOST, module, settings: sql.engine, sizes: PAGE_SIZES }),

@@ -50,7 +50,9 @@ export class ExclusiveWork {
       answer: async (method, path, body, gone) =>
         hasEnded ? workHasEnded() : service.answer(method, path, body, gone),
     };
+    const release = this.#replica.keepAlive.hold();
     const [outcome] = await Promise.allSettled([this.#nesting.run(shared, () => work(shared))]);
+    release();
     // Clients do not wait for the request that closes a stream.
     if (outcome.status === "fulfilled")
       await new Promise<void>((resolve) => this.#replica.clock.soon(resolve));

@@ -38,6 +38,7 @@ export class Listeners {
   }
 
   async #start(options: CheckedListenOptions): Promise<DatabaseListener> {
+    const release = this.#replica.keepAlive.hold();
     try {
       const { url, close } = await (isClusterWorker()
         ? this.#listenHere(options)
@@ -50,11 +51,12 @@ export class Listeners {
         url,
         close: () => {
           this.#open.delete(options);
-          return close();
+          return close().finally(release);
         },
       };
     } catch (error) {
       this.#open.delete(options);
+      release();
       throw error;
     }
   }

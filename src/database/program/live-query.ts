@@ -18,7 +18,14 @@ export function watch<T>(
   signal: CancelSignal | undefined,
 ): AsyncGenerator<T, void, void> {
   const interest = firstInterest(tables);
-  return interruptible(signal, (ended) => results(replica, query, interest, ended));
+  return interruptible(signal, async function* (ended) {
+    const release = replica.keepAlive.hold();
+    try {
+      yield* results(replica, query, interest, ended);
+    } finally {
+      release();
+    }
+  });
 }
 
 async function* results<T>(

@@ -29,6 +29,10 @@ export class ProgramSide {
     return new RemoteConnection(this.replica, this.quickReads, pragmas);
   }
 
+  holdForConnection(): () => void {
+    return this.replica.keepAlive.holdForConnection();
+  }
+
   catchUp(): Promise<void> {
     return this.replica.port.ask("catchUp");
   }
@@ -36,10 +40,12 @@ export class ProgramSide {
   lead(work: LeaderWork): () => void {
     const { port } = this.replica;
     const stop = lead(this.replica, work);
+    const release = this.replica.keepAlive.hold();
     this.#leaderWork.add(stop);
     port.tell("noteLeaderWork", true);
     return () => {
       stop();
+      release();
       this.#leaderWork.delete(stop);
       port.tell("noteLeaderWork", this.#leaderWork.size > 0);
     };

@@ -16,6 +16,7 @@ import { queueMicrotask } from "../../runtime/timers.js";
 import type { CallsToProgram, ClockReading, ReplicaCalls } from "../border/calls.js";
 import { ERROR_CLASSES } from "../border/sent-pipeline.js";
 import type { SharedState } from "../border/shared-state.js";
+import { KeepAlive } from "./keep-alive.js";
 
 /** Readings of a real clock only refine what the replica knows, so not every delivery needs one. */
 const CLOCK_INTERVAL_MS = 50;
@@ -29,6 +30,8 @@ export interface ReplicaHost {
   readonly takeDelivery?: () => object | undefined;
   /** The program's variables, if the thread has a copy that must follow them, because keys for backups are renewed. */
   environment?(): Readonly<Record<string, string | undefined>>;
+  /** Says whether the replica keeps the process alive, which it does at first. */
+  keepAlive?(isNeeded: boolean): void;
   /** It is called once, when the replica is closed. */
   release?(): Promise<void>;
 }
@@ -46,6 +49,7 @@ export class RemoteReplica {
   readonly port: ThreadPort<CallsToProgram, ReplicaCalls>;
   /** They are woken by each update, and when the database begins to close. */
   readonly waiters: Waiters;
+  readonly keepAlive: KeepAlive;
   readonly #host: ReplicaHost;
   #sentClock: ClockReading | undefined;
   #sentEnvironment = "";
@@ -58,6 +62,7 @@ export class RemoteReplica {
     this.clock = clock;
     this.shared = shared;
     this.#host = host;
+    this.keepAlive = new KeepAlive((isNeeded) => host.keepAlive?.(isNeeded));
     this.waiters = new Waiters(clock);
     this.remote = new RemoteControl({ ...options, port: () => this.port, onUpdate: () => this.#onUpdate() });
     const calls: CallsToProgram = {
@@ -69,6 +74,7 @@ export class RemoteReplica {
       // The rest of this turn may be spent on rendering a page.
       defer: queueMicrotask,
       errorClasses: ERROR_CLASSES,
+      onOpenCalls: (hasAny) => this.keepAlive.noteOpenCalls(hasAny),
       beginDelivery: () => {
         // B4: the receipts of updates are deliveries too, so an idle program needs no timer for this.
         shared.giveSignOfLife();

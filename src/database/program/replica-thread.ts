@@ -1,6 +1,6 @@
-// Starts and ends the threads of replicas. B5: a thread keeps the process alive exactly while it has an open database.
+// Starts and ends the threads of replicas. B5: a thread keeps the process alive only while an open database needs that.
 import { getDefaultResultOrder } from "node:dns";
-import { MessageChannel, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
 import { deleteLeftoversOf, isClusterWorker } from "../../library/for-products/files.js";
 import { clearTimeout, setTimeout, type Timer } from "../../runtime/timers.js";
 import { IN_MEMORY, type Setup, type StartMessage, type ThreadData } from "../border/setup.js";
@@ -32,6 +32,8 @@ class ReplicaThread {
   readonly #lingerMs: number;
   /** For each open database, the function that tells it of the thread's death. */
   readonly #tenants = new Set<(cause: Error) => void>();
+  /** The ports of the databases that keep the process alive. */
+  readonly #needed = new Set<MessagePort>();
   #lingerTimer: Timer | undefined;
   isUsable = true;
 
@@ -75,7 +77,7 @@ class ReplicaThread {
       this.#tenants.add(resolve);
     });
     clearTimeout(this.#lingerTimer);
-    this.#worker.ref();
+    this.#keepAlive(port1, true);
     this.#worker.postMessage({ setup, port: port2 } satisfies StartMessage, [port2]);
     const usesStore = setup.replica.backupPlan !== null || setup.replica.restore !== null;
     return {
@@ -83,15 +85,30 @@ class ReplicaThread {
       died,
       takeDelivery: () => receiveMessageOnPort(port1)?.message,
       ...(usesStore && { environment }),
+      keepAlive: (isNeeded) => {
+        if (this.#tenants.has(onDeath)) this.#keepAlive(port1, isNeeded);
+      },
       release: async () => {
+        this.#keepAlive(port1, false);
         port1.close();
         this.#tenants.delete(onDeath);
         if (this.#tenants.size > 0) return;
         if (this.#lingerMs === 0) return this.#end();
-        this.#worker.unref();
         this.#lingerTimer = setTimeout(() => void this.#end(), this.#lingerMs).unref();
       },
     };
+  }
+
+  #keepAlive(port: MessagePort, isNeeded: boolean): void {
+    if (isNeeded) {
+      this.#needed.add(port);
+      port.ref();
+      this.#worker.ref();
+      return;
+    }
+    this.#needed.delete(port);
+    port.unref();
+    if (this.#needed.size === 0) this.#worker.unref();
   }
 
   async #end(): Promise<void> {

@@ -38,6 +38,8 @@ export interface PortOptions {
   /** What this sends comes first in the delivery. */
   beginDelivery?(): void;
   afterDelivery?(): void;
+  /** Tells whether any call of this thread is unanswered, whenever that may have changed. */
+  onOpenCalls?(hasAny: boolean): void;
   onMessage?(message: unknown[]): void;
   readonly errorClasses?: ErrorClasses;
 }
@@ -92,6 +94,7 @@ export class ThreadPort<Own, Other> {
     const number = this.#lastNumber;
     this.post({ kind: "call", name, values: trimmed(values), number });
     this.#waiting.set(number, waiting);
+    this.#options.onOpenCalls?.(true);
   }
 
   /** Delivers at once what has been sent. */
@@ -114,6 +117,7 @@ export class ThreadPort<Own, Other> {
     this.#ending ??= error;
     for (const waiting of this.#waiting.values()) waiting.reject(unanswered);
     this.#waiting.clear();
+    this.#options.onOpenCalls?.(false);
   }
 
   protected post(item: Item): void {
@@ -143,6 +147,7 @@ export class ThreadPort<Own, Other> {
       const waiting = this.#waiting.get(item.number);
       assert(waiting !== undefined, "a call is answered once");
       this.#waiting.delete(item.number);
+      this.#options.onOpenCalls?.(this.#waiting.size > 0);
       if (item.kind === "resolve") waiting.resolve(item.value);
       else waiting.reject(decodeError(item.error, this.#options.errorClasses));
     }

@@ -56,7 +56,8 @@ export class Database implements SyncDatabase {
       isReadOnly: this.readonly,
       timeoutMs: timeoutOf(options.timeout),
     });
-    Object.defineProperty(this, LINK, { value: new Link(sleeper, session, verbose?.bind(this) ?? null) });
+    const link = new Link(sleeper, session, verbose?.bind(this) ?? null, context.program.holdForConnection());
+    Object.defineProperty(this, LINK, { value: link });
   }
 
   get open(): boolean {

@@ -22,6 +22,7 @@ const dropped = new FinalizationRegistry<SyncSession>((session) => session.close
 
 export class Link {
   readonly #sleeper: SyncAccess["sleeper"];
+  readonly #onClose: () => void;
   /** A function of the program is being called, which must not use this connection. */
   #isRunning = false;
   readonly session: SyncSession;
@@ -31,8 +32,14 @@ export class Link {
   isUnsafe = false;
   hasSafeIntegers = false;
 
-  constructor(sleeper: SyncAccess["sleeper"], session: SyncSession, verbose: Link["verbose"]) {
+  constructor(
+    sleeper: SyncAccess["sleeper"],
+    session: SyncSession,
+    verbose: Link["verbose"],
+    onClose: () => void,
+  ) {
     this.#sleeper = sleeper;
+    this.#onClose = onClose;
     this.session = session;
     this.verbose = verbose;
     dropped.register(this, session, this);
@@ -46,6 +53,7 @@ export class Link {
     // The registry would keep the session for good if one of its functions refers to the connection.
     dropped.unregister(this);
     this.session.runner.local.functions.list.length = 0;
+    this.#onClose();
   }
 
   checkFree(): void {

@@ -22,6 +22,8 @@ const MISSING_EVENTS: readonly unknown[] = ["trace", "profile", "change"];
 
 interface ConnectionSource {
   connect(pragmas: StreamValues["pragmas"]): Sqlite3Connection;
+  /** As in `KeepAlive`. A client has no thread that would keep its process alive. */
+  holdForConnection?(): () => void;
 }
 
 export function sqlite3Of(source: ConnectionSource, fileNames = new FileNames()): Sqlite3Module {
@@ -47,6 +49,7 @@ function refusalOfPrivate(filename: string): string | null {
 
 class Database extends EventEmitter implements Sqlite3Database {
   readonly #calls: Calls;
+  readonly #release: (() => void) | undefined;
   readonly filename: string;
   open = false;
 
@@ -59,6 +62,7 @@ class Database extends EventEmitter implements Sqlite3Database {
     this.#calls = new Calls(source.connect({ foreign_keys: 0, ...(isReadOnly && { query_only: 1 }) }));
     const refusal = refusalOfPrivate(filename) ?? fileNames.admit(filename);
     if (refusal !== null) this.#calls.refusal = sqliteError(Code.CANTOPEN, refusal);
+    else this.#release = source.holdForConnection?.();
     this.on("newListener", (event) => {
       if (MISSING_EVENTS.includes(event))
         throw new TypeError(`database.sqlite3 has no event ${event}: use database.watch or slowStatementMs`);
@@ -154,6 +158,7 @@ class Database extends EventEmitter implements Sqlite3Database {
     const close = (): [] => {
       calls.refusal = sqliteError(Code.MISUSE, "Database is closed");
       calls.connection.close();
+      this.#release?.();
       return this.#become("close");
     };
     void calls.untilEmpty().then(() => calls.add(this, callback, close));
