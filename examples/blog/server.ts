@@ -14,8 +14,6 @@ const database = openDatabase({ id, members, dataDir: `data/blog-${id}`, fileNam
 database.on("leader", ({ leader }) => leader === id && console.log("leading"));
 await database.ready({ signal: AbortSignal.timeout(60_000) });
 void database.crashed.then((error) => Promise.reject(error)); // ends the process
-for (const signal of ["SIGINT", "SIGTERM"])
-  process.once(signal, () => database.close().then(() => process.exit()));
 
 const db = drizzle({ connection: { url: "http://synod", fetch: database.fetch }, schema });
 // Replicas that start together take turns, so each migration runs only once.
@@ -34,7 +32,7 @@ function statusOf(error: Error & { code?: string }): number {
   return error.code === "SQLITE_BUSY" || error.code === "OUTCOME_UNKNOWN" ? 503 : 500;
 }
 
-createServer(async (request, response) => {
+const server = createServer(async (request, response) => {
   const [path, query] = request.url!.split("?");
   const route = routes[`${request.method} ${path}`];
   if (route === undefined) return response.writeHead(404).end();
@@ -45,3 +43,10 @@ createServer(async (request, response) => {
     return response.writeHead(statusOf(error)).end(`${error}\n`);
   }
 }).listen(7010 + id, "127.0.0.1", () => console.log("listening on port", 7010 + id));
+
+// The replica closes last, so that open requests can finish.
+for (const signal of ["SIGINT", "SIGTERM"])
+  process.once(signal, () => {
+    server.close(() => database.close().then(() => process.exit()));
+    setTimeout(() => server.closeAllConnections(), 2000); // a client may keep its connection busy
+  });
