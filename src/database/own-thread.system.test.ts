@@ -173,9 +173,7 @@ test("the workers of node:cluster share the database's port", async () => {
   assert.equal(output.trim(), "200000");
 });
 
-test("a limit on the address space is named, with a code that invites no retry, and its way out works", {
-  skip: process.platform !== "linux",
-}, async () => {
+test("a limit on the address space is named, with a code that invites no retry, and its way out works", async () => {
   const source = `${REQUIRE}
     const database = openDatabase({ dataDir: ":memory:" }).on("fault", () => {});
     database.connectSync({ timeout: 60_000 }).exec("CREATE TABLE t (a)");

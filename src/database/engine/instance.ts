@@ -134,7 +134,8 @@ function reserveMemory(): WasmMemory {
     if (!(error instanceof RangeError)) throw error;
     throw sqliteError(
       Code.NOMEM,
-      `SQLite cannot reserve its memory (${error.message}). Node.js takes about 10 GiB of address space for each thread that runs SQL: raise that limit (ulimit -v, LimitAS), or start node with --disable-wasm-trap-handler`,
+      `SQLite cannot reserve its memory (${error.message}). Node.js takes about 10 GiB of address space ` +
+        "for each thread that runs SQL: raise that limit (ulimit -v, LimitAS), or start node with --disable-wasm-trap-handler",
     );
   }
 }

@@ -1,5 +1,5 @@
-// The file names that programs give to the drivers. All mean the one replicated database, so a program that keeps a file
-// for each customer would mix their rows.
+// The file names that programs give to the drivers. All mean the one replicated database, so a program that keeps
+// a file for each customer would mix their rows.
 import { resolve } from "node:path";
 import { shown } from "../../library/for-products/files.js";
 
@@ -30,7 +30,8 @@ export class FileNames {
       return null;
     }
     if (path === this.#allowed) return null;
-    return `${path ?? "a database without a file name"} cannot be opened, because this driver has only the replicated database, whose fileName is ${this.#allowed}: give that name, or open other files with another driver`;
+    const what = path ?? "a database without a file name";
+    return `${what} cannot be opened, because the replicated database's fileName is ${this.#allowed}: give that name, or open other files with another driver`;
   }
 
   #warnOfSecond(path: string): void {

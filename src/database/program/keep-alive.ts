@@ -24,7 +24,7 @@ export class KeepAlive {
     };
   }
 
-  /** The same for a connection. Only the program's `close` may end it, or the exit would depend on garbage collection. */
+  /** The same for a connection. Only `close` may end it, or the exit would depend on garbage collection. */
   holdForConnection(): () => void {
     this.#hasConnected = true;
     return this.hold();
