@@ -197,3 +197,14 @@ test("bad options throw at once", async (t) => {
   ];
   for (const [options, message] of cases) assert.throws(() => start(options), { name: "TypeError", message });
 });
+
+test("a node waits for the directory of one that is being closed", async (t) => {
+  const { start } = await threadedCluster(t);
+  const first = start();
+  await first.ready();
+  void first.close();
+  const next = start({ logger: { info() {}, warn() {}, error() {} } });
+  // The first node's hub hears of the close only when this callback ends, and the next hub starts meanwhile.
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3000);
+  await next.ready();
+});

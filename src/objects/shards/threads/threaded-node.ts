@@ -29,6 +29,9 @@ import { ShardPort } from "./shard-port.js";
 
 type PortToHub = ShardPort<ProgramForHub, HubForProgram>;
 
+/** Those of the nodes whose hubs still run. A program may start a node again without awaiting its close. */
+const routers = new Set<Router>();
+
 export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): ObjectNode<Types> {
   if (workerData?.synodSetup !== undefined)
     throw new TypeError(
@@ -60,8 +63,9 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
   const leftovers = new MessageChannel();
   const channels = Array.from({ length: setup.settings.threads }, () => new MessageChannel());
   const lent = [...providers.keys()];
+  const search = { ...setup.search, followsOwnReplica: [...routers].some(({ isOpen }) => !isOpen) };
   const worker = startThread("hub", {
-    synodSetup: { ...setup, replica: withProviders(replica, lent, () => undefined) },
+    synodSetup: { ...setup, search, replica: withProviders(replica, lent, () => undefined) },
     lent,
     ports: channels.map(({ port2 }) => port2),
     leftovers: leftovers.port2,
@@ -75,6 +79,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
       (isLocal ? hostOf(hosts, message.shard) : hub).send(to, message);
     },
   });
+  routers.add(router);
   const receive = (from: NodeId, message: ShardMessage): void => {
     assert(message.kind === "reply", "a router gets only replies");
     router.receive(from, message);
@@ -107,6 +112,7 @@ export function startThreadedNode<Types extends ObjectTypes>(setup: Setup): Obje
     remote.onThreadDeath({ text, error });
   };
   const exited = new Promise((resolve) => worker.on("error", crash).on("exit", resolve)).then((code) => {
+    routers.delete(router);
     if (isRunning) crash(new Error(`the program has called process.exit(${code}) in a thread`));
     hub.end(new Closed("the node is closed"));
   });
