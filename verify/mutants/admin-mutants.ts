@@ -1,6 +1,7 @@
 // Bugs in what an operator sees and kills, and in who may do so.
 import type { Mutant } from "./mutant.js";
 
+const SESSION_WORK = "src/database/replica/sessions/session-work.ts";
 const SESSION = "src/database/replica/sessions/session.ts";
 const ACTIVITY = { tests: "src/database/activity.test.ts" };
 
@@ -8,32 +9,32 @@ export const ADMIN_MUTANTS: readonly Mutant[] = [
   {
     name: "kill idle",
     what: "after a kill, the rest of the transaction commits statement by statement",
-    file: SESSION,
-    find: "this.#abort(killedByOperator());\n        this.#awaitNextCall();",
-    replace: "this.#abort(null);\n        this.#awaitNextCall();",
+    file: SESSION_WORK,
+    find: 'endTransaction(killedByOperator());\n        return "killed";',
+    replace: 'endTransaction(null);\n        return "killed";',
     caughtBy: ACTIVITY,
   },
   {
     name: "kill running",
     what: "a transaction survives a kill that comes too late for its statement",
-    file: SESSION,
-    find: "if (!this.isAutocommit)\n            this.#abort(killedByOperator());",
-    replace: "",
+    file: SESSION_WORK,
+    find: "if (!isAutocommit)",
+    replace: "if (false)",
     caughtBy: ACTIVITY,
   },
   {
     name: "kill unknown",
     what: "a kill turns an unknown outcome into a rollback",
-    file: SESSION,
-    find: 'code === "SQLITE_BUSY")',
-    replace: "code !== undefined)",
+    file: SESSION_WORK,
+    find: 'code !== "SQLITE_BUSY")',
+    replace: "code === undefined)",
     caughtBy: ACTIVITY,
   },
   {
     name: "kill late",
     what: "a connection keeps its id from one transaction to the next",
     file: SESSION,
-    find: "if (!this.#hasOpenTransaction)\n            openWork.delete(this);",
+    find: "if (!this.#hasOpenTransaction)\n            openWork.delete(this.#work);",
     replace: "",
     caughtBy: ACTIVITY,
   },

@@ -160,9 +160,9 @@ export const ENGINE_MUTANTS: readonly Mutant[] = [
   {
     name: "lasting begin forgotten",
     what: "after a BEGIN that got no lock, statements commit one by one",
-    file: "src/database/replica/sessions/lasting-connection.ts",
-    find: "this.session.endTransaction(outcome);",
-    replace: "",
+    file: "src/database/engine/transaction-state.ts",
+    find: "{ state: afterLoss(begun, error), error: null }",
+    replace: "{ state: AUTOCOMMIT, error: null }",
     caughtBy: { tests: "src/database/lasting-connections.test.ts" },
   },
   {

@@ -201,9 +201,9 @@ const SQL_BUGS: readonly Mutant[] = [
   {
     name: "lasting rollback refused",
     what: "the ROLLBACK after a failed commit fails, and an ORM loses count",
-    file: "src/database/replica/sessions/lasting-connection.ts",
-    find: "this.expectsRollback = true;",
-    replace: "",
+    file: "src/database/engine/transaction-state.ts",
+    find: "{ state: GIVEN_UP, error }",
+    replace: "{ state: AUTOCOMMIT, error }",
     caughtBy: { search: "database", check: "keepsCount" },
   },
   {

@@ -17,7 +17,7 @@ export interface PortConnectionState {
   /** As `encodeValues` writes them. */
   readonly values: string;
   readonly rebuild: RebuildState | null;
-  /** These two are as in `lasting-connection.ts`, but `levels` is null outside a transaction. */
+  /** These two are as in `transaction-state.ts`, but `levels` is null outside a transaction. */
   readonly levels: readonly (string | null)[] | null;
   readonly expectsRollback: boolean;
   readonly hasTemporaryObjects: boolean;

@@ -1,6 +1,6 @@
 // A connection of the client's `sqlite3`. It is a lasting connection on a replica, and outlives that replica.
-// Rule: once its transaction is lost, no statement is sent until the program has ended that too. Meanwhile the rule of
-// `lasting-connection.ts` holds here, on which ORMs count.
+// Rule: once its transaction is lost, no statement is sent until the program has ended that too. Meanwhile this
+// follows `transaction-state.ts` in place of the replica.
 import { every } from "../../base/wait.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import { stateIn } from "../../sql/hrana/baton.js";
@@ -15,14 +15,7 @@ import {
   type PortConnectionState,
 } from "../border/port-connection.js";
 import { statementsOf } from "../engine/sql-text.js";
-import {
-  foreignKeysSetBy,
-  hasCommit,
-  isControl,
-  isDeferredBegin,
-  kindOf,
-  savepointIn,
-} from "../engine/statement-kind.js";
+import { foreignKeysSetBy, hasCommit, sqlTextOf } from "../engine/statement-kind.js";
 import {
   decodeValues,
   encodeValues,
@@ -30,6 +23,16 @@ import {
   type StreamValues,
   withForeignKeys,
 } from "../engine/stream-values.js";
+import {
+  ASYNCHRONOUS,
+  AUTOCOMMIT,
+  afterLoss,
+  afterRunning,
+  isOpen,
+  type TransactionState,
+  type Transition,
+  withoutRunning,
+} from "../engine/transaction-state.js";
 import type { Sqlite3Connection } from "../program/sqlite3/calls.js";
 import { plainQuery } from "../tasks/runner.js";
 import { firstErrorIn, resultIn, tooOld } from "./answers.js";
@@ -50,8 +53,8 @@ export class RoutedConnection implements Sqlite3Connection {
   #carried: PortConnectionState;
   /** It is set while one replica keeps the connection. */
   #baton: string | null = null;
-  /** The statements of a lost transaction get this. */
-  #lost: SqlError | null = null;
+  /** The part of the transaction's state that no replica knows. */
+  #loss: TransactionState["loss"] = null;
   #patienceMs: number | null = null;
   #signal: CallSignalName | null = null;
 
@@ -95,13 +98,13 @@ export class RoutedConnection implements Sqlite3Connection {
     this.#signal = null;
     const { outcome, isMissed } = await this.#send({ type: "sequence", sql }, this.now());
     // The program may count on a transaction that the script was to leave open.
-    if (isMissed && this.#lost === null && !hasCommit(sql)) this.#afterMiss(first, outcome);
+    if (isMissed && this.#loss === null && !hasCommit(sql)) this.#afterMiss(first, outcome);
     return outcome;
   }
 
   /** Only compiles the statement. Its caller ignores faults, so it must not be the one to hear of a loss. */
   async check(sql: string): Promise<Outcome> {
-    if (this.#lost !== null) return NO_RESULT;
+    if (this.#loss !== null) return NO_RESULT;
     this.#signal = null;
     return (await this.#send({ type: "describe", sql }, this.now())).outcome;
   }
@@ -122,17 +125,14 @@ export class RoutedConnection implements Sqlite3Connection {
   close(): void {
     this.#router.closeStream(this.#baton);
     this.#baton = null;
-    this.#endLostTransaction(false);
+    this.#enter(AUTOCOMMIT);
   }
 
   /** Null if the statement needs a replica. Pools set foreign keys without listening for an error. */
   #answerLocally(sql: string): Outcome | null {
-    if (this.#lost !== null) return this.#continueLost(sql, this.#lost);
     if (this.#baton !== null) return null;
-    if (this.#carried.expectsRollback && kindOf(sql) === "rollback") {
-      this.#endLostTransaction(false);
-      return NO_RESULT;
-    }
+    const transition = withoutRunning(this.#transaction, sqlTextOf(sql), ASYNCHRONOUS);
+    if (transition !== null) return this.#follow(transition);
     const hasForeignKeys = foreignKeysSetBy(sql);
     if (hasForeignKeys === null) return null;
     this.#carried = {
@@ -143,42 +143,30 @@ export class RoutedConnection implements Sqlite3Connection {
   }
 
   #afterMiss(sql: string, error: SqlError): Outcome {
-    if (this.#lost !== null) return this.#continueLost(sql, error);
-    const isSavepoint = kindOf(sql) === "savepoint";
-    if (!isSavepoint && !isDeferredBegin(sql)) return this.#answerLocally(sql) ?? error;
-    // Statements that are queued behind it must not commit one by one.
-    this.#lost = error;
-    this.#carried = { ...this.#carried, levels: [isSavepoint ? savepointIn(sql).toLowerCase() : null] };
-    return NO_RESULT;
+    const local = this.#loss === null ? this.#answerLocally(sql) : null;
+    const outcome = { error, transaction: "lost" } as const;
+    return local ?? this.#follow(afterRunning(this.#transaction, sqlTextOf(sql), outcome, ASYNCHRONOUS));
   }
 
-  #continueLost(sql: string, error: SqlError): Outcome {
-    const kind = kindOf(sql);
-    if (!isControl(kind)) return error;
-    const levels = [...this.#carried.levels!];
-    const name = savepointIn(sql).toLowerCase();
-    const level = levels.lastIndexOf(name);
-    if (kind === "commit" || kind === "rollback" || (kind === "release" && level === 0)) {
-      this.#endLostTransaction(kind !== "rollback");
-      return kind === "rollback" ? NO_RESULT : error;
-    }
-    if (kind === "savepoint") levels.push(name);
-    else if (kind === "rollbackTo" && level >= 0) levels.length = level + 1;
-    else if (kind === "release" && level >= 0) levels.length = level;
-    else return error;
-    this.#carried = { ...this.#carried, levels };
-    return NO_RESULT;
+  get #transaction(): TransactionState {
+    const { levels, expectsRollback } = this.#carried;
+    return { levels: levels ?? [], loss: this.#loss, expectsRollback };
   }
 
-  #endLostTransaction(expectsRollback: boolean): void {
-    const { values } = this.state;
+  #follow({ state, error }: Transition): Outcome {
+    this.#enter(state);
+    return error ?? NO_RESULT;
+  }
+
+  #enter(state: TransactionState): void {
+    const { values, isAutocommit } = this.state;
     const { defer_foreign_keys: _ended, ...pragmas } = values.pragmas;
-    this.#lost = null;
+    this.#loss = state.loss;
     this.#carried = {
       ...this.#carried,
-      values: encodeValues({ ...values, pragmas }),
-      levels: null,
-      expectsRollback,
+      values: encodeValues(isAutocommit ? values : { ...values, pragmas }),
+      levels: isOpen(state) ? state.levels : null,
+      expectsRollback: state.expectsRollback,
     };
   }
 
@@ -200,7 +188,8 @@ export class RoutedConnection implements Sqlite3Connection {
     if (this.#carried.levels !== null) {
       // A single statement that has committed ends the transaction here too, so it is not in doubt afterwards.
       const isCertain = answer.code === "OUTCOME_UNKNOWN" && request.type === "execute";
-      this.#lost = isCertain ? streamLost("its replica has not answered") : answer;
+      const error = isCertain ? streamLost("its replica has not answered") : answer;
+      this.#enter(afterLoss(this.#transaction, error));
     } else if (baton !== null && answer.code === "SQLITE_BUSY") return this.#send(request, calledAt);
     return { outcome: answer.code === "NOT_FOUND" ? tooOld("sqlite3") : answer, isMissed: true };
   }

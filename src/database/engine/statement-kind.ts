@@ -15,6 +15,11 @@ export type StatementKind =
   | "pragma"
   | "read";
 
+export interface SqlText {
+  readonly sql: string;
+  readonly kind: StatementKind;
+}
+
 const NAME = String.raw`(?:[\w$\u0080-\uffff]+|(?:'[^']*')+|(?:"[^"]*")+|(?:\x60[^\x60]*\x60)+|\[[^\]]*\])`;
 const TRANSACTION = `(?: TRANSACTION(?: ${NAME})?)?`;
 const BEGIN = "BEGIN(?: DEFERRED| IMMEDIATE| EXCLUSIVE)?";
@@ -27,8 +32,9 @@ const CONTROLS = Object.entries({
   savepoint: `SAVEPOINT ${NAME}`,
   release: `RELEASE(?: SAVEPOINT)? ${NAME}`,
 }).map(([kind, pattern]) => ({ kind: kind as StatementKind, pattern: new RegExp(`^${pattern}$`) }));
+const CONTROL_KINDS = new Set(CONTROLS.map(({ kind }) => kind));
 /** More than any of them has. */
-export const CONTROL_TOKENS = 7;
+const CONTROL_TOKENS = 7;
 
 const TEMPORARY = /^CREATE (?:TEMP |TEMPORARY |(?:VIRTUAL )?\w+ (?:IF NOT EXISTS )?\W?TEMP\W? \.)/;
 const CONTROLLING = ["BEGIN", "COMMIT", "END", "ROLLBACK", "SAVEPOINT", "RELEASE"];
@@ -55,8 +61,12 @@ export function kindOf(sql: string): StatementKind {
   return CONTROLS.find(({ pattern }) => pattern.test(head))?.kind ?? "read";
 }
 
+export function sqlTextOf(sql: string): SqlText {
+  return { sql, kind: kindOf(sql) };
+}
+
 export function isControl(kind: StatementKind): boolean {
-  return CONTROLS.some((control) => control.kind === kind);
+  return CONTROL_KINDS.has(kind);
 }
 
 export function isDeferredBegin(sql: string): boolean {

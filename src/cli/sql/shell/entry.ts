@@ -1,16 +1,16 @@
 // What a person has typed, and has not run yet. Rule: a transaction that may write runs only when its end has been
 // typed. It has the cluster's only write lock, so every writer would otherwise wait while the person thinks.
 
-import { firstTokens, unquoted } from "../../../database/engine/sql-text.js";
-import { CONTROL_TOKENS, endsTransaction, kindOf } from "../../../database/engine/statement-kind.js";
+import { sqlTextOf } from "../../../database/engine/statement-kind.js";
+import { type Levels, levelsAfter } from "../../../database/engine/transaction-state.js";
+import { SqlError } from "../../../sql/queries/sql-error.js";
 import { isWritingCommand } from "./dot-commands.js";
 import { type Item, ScriptReader } from "./script.js";
 
 export class Entry {
   readonly #reader = new ScriptReader();
   readonly #items: Item[] = [];
-  /** The open savepoints, outermost first. Null stands for BEGIN. */
-  readonly #levels: (string | null)[] = [];
+  #levels: Levels = [];
 
   get isInTransaction(): boolean {
     return this.#levels.length > 0;
@@ -36,13 +36,10 @@ export class Entry {
   }
 
   #follow(sql: string): void {
-    const kind = kindOf(sql);
-    if (kind === "begin") this.#levels.push(null);
-    if (endsTransaction(kind)) this.#levels.length = 0;
-    if (kind !== "savepoint" && kind !== "release" && kind !== "rollbackTo") return;
-    const name = unquoted(firstTokens(sql, CONTROL_TOKENS).at(-1)!).toLowerCase();
-    const depth = this.#levels.lastIndexOf(name);
-    if (kind === "savepoint") this.#levels.push(name);
-    else if (depth >= 0) this.#levels.length = kind === "release" ? depth : depth + 1;
+    const statement = sqlTextOf(sql);
+    if (statement.kind === "beginReadOnly") return;
+    const levels = levelsAfter(this.#levels, statement);
+    // The database reports that error when the statement runs.
+    if (!(levels instanceof SqlError)) this.#levels = levels;
   }
 }

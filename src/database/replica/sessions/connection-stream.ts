@@ -11,6 +11,7 @@ import type {
 } from "../../border/port-connection.js";
 import { kindOf } from "../../engine/statement-kind.js";
 import { decodeValues, encodeValues } from "../../engine/stream-values.js";
+import { GIVEN_UP, isOpen } from "../../engine/transaction-state.js";
 import type { LastingConnection } from "./lasting-connection.js";
 import { LONG_SILENCE_MS } from "./own-stream.js";
 
@@ -66,13 +67,13 @@ export class ConnectionStream implements StreamSession {
   }
 
   endPipeline(): PortConnectionState {
-    const { session, levels, expectsRollback } = this.#connection;
+    const { session, state } = this.#connection;
     this.#calls.delete(this.#call!.id);
     return {
       values: encodeValues(session.values),
       rebuild: session.rebuild!.save(),
-      levels: session.isAutocommit ? null : levels,
-      expectsRollback,
+      levels: isOpen(state) ? state.levels : null,
+      expectsRollback: state.expectsRollback,
       hasTemporaryObjects: session.hasTemporaryObjects,
     };
   }
@@ -133,7 +134,7 @@ export class ConnectionStream implements StreamSession {
     if (decoded === null) throw new BadRequest("values must come from an earlier response");
     if (levels !== null) throw new BadRequest("continuing a transaction requires its baton");
     session.values = decoded;
-    this.#connection.expectsRollback = expectsRollback === true;
+    if (expectsRollback === true) this.#connection.state = GIVEN_UP;
     if (rebuild !== null) session.rebuild!.restore(readRebuild(rebuild));
   }
 }

@@ -1,6 +1,5 @@
-// A connection that a pool keeps for good. ORMs count how deep their transactions are, and lose count if a statement
-// fails that never does on a file. Rule: a fault is reported by a query or by COMMIT, never by a deferred BEGIN, a
-// savepoint or ROLLBACK; and after COMMIT or ROLLBACK, with whatever result, no transaction is open.
+// A connection that a pool keeps for good. It puts the rules of `transaction-state.ts`, on which ORMs count, on top of
+// a session, which by itself has those of SQLite.
 
 import { MOST_ANSWER_BYTES } from "../../../sql/api/listen-options.js";
 import type { Query } from "../../../sql/hrana/backend.js";
@@ -8,14 +7,17 @@ import { NO_RESULT, type Outcome } from "../../../sql/queries/results.js";
 import { busy, SqlError } from "../../../sql/queries/sql-error.js";
 import { PATIENCE_MS } from "../../border/port-connection.js";
 import { headOf } from "../../engine/sql-text.js";
+import { hasCommit, isControl, sqlTextOf } from "../../engine/statement-kind.js";
 import {
-  hasCommit,
-  isControl,
-  isDeferredBegin,
-  kindOf,
-  type StatementKind,
-  savepointIn,
-} from "../../engine/statement-kind.js";
+  ASYNCHRONOUS,
+  AUTOCOMMIT,
+  afterRunning,
+  GIVEN_UP,
+  isOpen,
+  type RunOutcome,
+  type TransactionState,
+  withoutRunning,
+} from "../../engine/transaction-state.js";
 import { plainQuery } from "../../tasks/runner.js";
 import type { Context } from "./context.js";
 import { runScript } from "./script.js";
@@ -37,16 +39,7 @@ export interface QueuedCall {
 export class LastingConnection {
   readonly #context: Context;
   readonly session: Session;
-  /**
-   * These are the open transaction's savepoints, outermost first, with null for its BEGIN. Outside a transaction, the
-   * list has no meaning.
-   */
-  levels: (string | null)[] = [];
-  /**
-   * The connection has given up a transaction, so the next control statement succeeds if it is a ROLLBACK. After a
-   * failed COMMIT, TypeORM sends one, and Knex does not.
-   */
-  expectsRollback = false;
+  state = AUTOCOMMIT;
   /** It is true while a statement runs, unless that controls a transaction or a savepoint. */
   #isInterruptible = false;
   /** How long a transaction may be silent before a write gives way to a read. */
@@ -108,7 +101,7 @@ export class LastingConnection {
       const outcome = await part;
       if (!(outcome instanceof SqlError)) continue;
       // Nobody else would end the transaction, which has the cluster's write lock.
-      if (wasAutocommit && !session.isAutocommit && hasCommit(sql)) await this.#giveUp();
+      if (wasAutocommit && !session.isAutocommit && hasCommit(sql)) await this.#enter(GIVEN_UP);
       return outcome;
     }
     return NO_RESULT;
@@ -124,61 +117,43 @@ export class LastingConnection {
     if (this.#isInterruptible) this.session.abandon();
   }
 
+  /** Only the first statement can control a transaction, and then no other runs with it. */
   async #runSome(queries: readonly Query[]): Promise<Outcome[]> {
     const { session } = this;
-    const kind = kindOf(queries[0]!.sql);
-    this.#isInterruptible = !isControl(kind);
-    const outcomes = isControl(kind)
-      ? [await this.#control(queries[0]!, kind)]
-      : await session.runSome(queries, this.maxAnswerBytes);
-    this.#isInterruptible = false;
+    const statement = sqlTextOf(queries[0]!.sql);
+    const controls = isControl(statement.kind);
+    let outcomes: Outcome[] = [NO_RESULT];
+    let transition = withoutRunning(this.state, statement, ASYNCHRONOUS);
+    if (transition === null) {
+      this.#isInterruptible = !controls;
+      outcomes = await session.runSome(controls ? [queries[0]!] : queries, this.maxAnswerBytes);
+      this.#isInterruptible = false;
+      transition = afterRunning(this.state, statement, this.#runOutcome(outcomes.at(-1)!), ASYNCHRONOUS);
+    }
+    const { state, error } = transition;
+    if (state !== this.state) await this.#enter(state);
     session.isAbandoned = this.#isClientGone;
     // No pool would replace this connection, so it goes on once its client knows.
-    if (outcomes.at(-1) instanceof TemporaryObjectsLost) session.forgetTemporaryObjects();
-    return outcomes;
+    if (error instanceof TemporaryObjectsLost) session.forgetTemporaryObjects();
+    return error !== null || controls ? outcomes.with(-1, error ?? NO_RESULT) : outcomes;
   }
 
-  async #control(query: Query, kind: StatementKind): Promise<Outcome> {
-    const { session } = this;
-    const name = savepointIn(query.sql).toLowerCase();
-    if (session.isAutocommit) return this.#controlOutside(query, kind, name);
-    const level = this.levels.lastIndexOf(name);
-    const outcome = await this.#run(query);
-    if (kind === "commit" || kind === "rollback" || (kind === "release" && level === 0)) {
-      if (outcome instanceof SqlError) await this.#giveUp();
-      return kind === "rollback" ? NO_RESULT : outcome;
-    }
+  #runOutcome(outcome: Outcome): RunOutcome {
+    const { isAutocommit, hasFailedTransaction } = this.session;
+    const error = outcome instanceof SqlError ? outcome : null;
+    if (isAutocommit) return { error, transaction: "none" };
     // A client whose token was removed still gets this answer.
-    if (outcome instanceof SqlError && this.#isClientGone) session.endTransaction(outcome);
-    if (outcome instanceof SqlError && !session.hasFailedTransaction) return outcome;
-    if (kind === "savepoint") this.levels.push(name);
-    else if (kind === "rollbackTo" && level >= 0) this.levels.length = level + 1;
-    else if (kind === "release" && level >= 0) this.levels.length = level;
-    else return outcome;
-    return NO_RESULT;
+    return { error, transaction: hasFailedTransaction || this.#isClientGone ? "lost" : "open" };
   }
 
-  async #controlOutside(query: Query, kind: StatementKind, name: string): Promise<Outcome> {
-    const isExpected = kind === "rollback" && this.expectsRollback;
-    this.expectsRollback = false;
-    if (isExpected) return NO_RESULT;
-    this.levels = [kind === "savepoint" ? name : null];
-    const outcome = await this.#run(query);
-    const isDeferred = kind === "savepoint" || isDeferredBegin(query.sql);
-    if (!(outcome instanceof SqlError && isDeferred)) return outcome;
-    // Statements that are queued behind it must not commit one by one.
-    this.session.endTransaction(outcome);
-    return NO_RESULT;
-  }
-
-  async #run(query: Query): Promise<Outcome> {
-    return (await this.session.runSome([query], 0))[0]!;
-  }
-
-  async #giveUp(): Promise<void> {
+  /** Makes the session agree with the state. */
+  async #enter(state: TransactionState): Promise<void> {
+    const { session } = this;
+    this.state = state;
+    if (state.loss !== null && !session.hasFailedTransaction) session.endTransaction(state.loss.error);
+    if (isOpen(state) || session.isAutocommit) return;
     // Unlike closing its connection, this keeps the temporary tables.
-    if (!this.session.isAutocommit) await this.#run(plainQuery("ROLLBACK"));
-    this.session.endTransaction(null);
-    this.expectsRollback = true;
+    await session.runSome([plainQuery("ROLLBACK")], 0);
+    session.endTransaction(null);
   }
 }

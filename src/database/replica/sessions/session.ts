@@ -4,12 +4,11 @@
 // Rule: once a transaction or temporary objects are lost behind the client's back, its statements fail.
 
 import { assert } from "../../../base/assert.js";
-import type { KillOutcome } from "../../../library/for-products/admin.js";
 import type { Query } from "../../../sql/hrana/backend.js";
 import type { Description } from "../../../sql/hrana/responses.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { NO_RESULT, type Outcome, unpacked } from "../../../sql/queries/results.js";
-import { busy, clientHasGone, idleForTooLong, SqlError } from "../../../sql/queries/sql-error.js";
+import { busy, clientHasGone, SqlError } from "../../../sql/queries/sql-error.js";
 import { LockTimeout } from "../../../sql/writers/write-gate.js";
 import type { Snapshot } from "../../blocks/blocks.js";
 import type { QuickAttempt } from "../../border/calls.js";
@@ -21,20 +20,22 @@ import {
   isControl,
   isDeferredBegin,
   kindOf,
+  type SqlText,
   type StatementKind,
+  sqlTextOf,
 } from "../../engine/statement-kind.js";
 import { type StreamValues, withForeignKeys } from "../../engine/stream-values.js";
 import { errorOf, type Form, failureOf, type Task, type TaskResult } from "../../tasks/messages.js";
 import { plainQuery } from "../../tasks/runner.js";
-import { killedByOperator } from "../../tasks/signals.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
 import { Skipped } from "./attempt.js";
 import type { Context } from "./context.js";
-import type { Killable } from "./open-work.js";
-import { type OriginPolicy, PROGRAM_OWNER } from "./origins.js";
+import { IdleTimer } from "./idle-timer.js";
+import type { OriginPolicy } from "./origins.js";
 import { ReadOnlyTransaction } from "./read-only-transaction.js";
 import { type MemoryWait, readAnywhere, readOn } from "./reading.js";
-import { REBUILD_PAUSE_MS, TableRebuild } from "./table-rebuild.js";
+import { SessionWork } from "./session-work.js";
+import { TableRebuild } from "./table-rebuild.js";
 import { WorkerAttempt } from "./worker-attempt.js";
 import { type Done, doneOn, type Writers } from "./writers.js";
 
@@ -69,11 +70,13 @@ interface Failed {
 /** It is `deferred` on a lasting connection between a plain `BEGIN` and the first statement. */
 type Transaction = Writing | ReadOnlyTransaction | { readonly kind: "deferred" } | Failed;
 
-export class Session implements Killable {
+export class Session {
   readonly #context: Context;
   readonly #writers: Writers;
   readonly #policy: OriginPolicy;
   readonly #stream: number;
+  readonly #work: SessionWork;
+  readonly #idleTimer: IdleTimer;
   /** Only a lasting connection watches for rebuilds of tables. */
   readonly rebuild: TableRebuild | null;
   /**
@@ -88,11 +91,8 @@ export class Session implements Killable {
   #endTurn: (() => void) | null = null;
   /** This worker has the session's temporary objects, or had them until they were lost. All its tasks run there. */
   #home: Thread | null = null;
-  /** The timer runs only between statements. It ends an idle writing transaction, or the turn of a paused rebuild. */
-  #idleTimer: unknown;
   /** The latest statement began during this exclusive work. It is null if there was none. */
   #begunDuring: symbol | null = null;
-  #isRunning = false;
   #releaseMemory: (() => void) | null = null;
   /** Without pipelines, each statement may wait for the whole time. */
   #waited: MemoryWait | undefined;
@@ -105,11 +105,6 @@ export class Session implements Killable {
    * when the abandoned call has ended.
    */
   isAbandoned = false;
-  /** The operators who have killed the running call wait here for its end. */
-  readonly #killers: ((outcome: KillOutcome) => void)[] = [];
-  /** The first statement of the latest call. */
-  #sql = "";
-  #hasFurtherStatements = false;
   /** The running statement has joined the queue of writers. */
   isAmongWriters = false;
   /** The program's thread has tried the present call, which is a single read. */
@@ -120,6 +115,8 @@ export class Session implements Killable {
     this.#writers = writers;
     this.#policy = policy;
     this.#stream = context.newStream();
+    this.#work = new SessionWork(this, writers, policy);
+    this.#idleTimer = new IdleTimer(context, policy, this);
     this.rebuild = this.#policy.watchesRebuilds ? new TableRebuild() : null;
     this.values = values;
   }
@@ -128,9 +125,8 @@ export class Session implements Killable {
     return this.#transaction === null;
   }
 
-  /** A kill lets COMMIT and ROLLBACK run, because clients count on these to end the transaction. */
   get isGone(): boolean {
-    return this.isAbandoned || (this.#killers.length > 0 && !endsTransaction(kindOf(this.#sql)));
+    return this.isAbandoned || this.#work.mustStop;
   }
 
   get #hasOpenTransaction(): boolean {
@@ -166,7 +162,7 @@ export class Session implements Killable {
   /** As a `TurnHolder`. A running call may yet end the turn, and the pause of a rebuild ends by itself. */
   get waitsForProgram(): boolean {
     const keepsTurn = this.#transaction?.kind === "writing" || this.#keepsTurn(this.values);
-    return this.needsProgram && keepsTurn && !this.#isRunning;
+    return this.needsProgram && keepsTurn && !this.#work.isRunning;
   }
 
   get hasTemporaryObjects(): boolean {
@@ -237,34 +233,6 @@ export class Session implements Killable {
     this.#writers.dropGone();
   }
 
-  describeWork(): ReturnType<Killable["describeWork"]> {
-    const hasLock = this.#endTurn !== null || this.#writers.isServing(this);
-    const ofCall = this.isAmongWriters && !hasLock ? "waiting" : "running";
-    return {
-      origin: this.#policy.label,
-      ...(this.owner !== PROGRAM_OWNER && {
-        token: { fingerprint: this.owner, isReadOnly: this.#policy.isReadOnly },
-      }),
-      state: this.#isRunning ? ofCall : "idle",
-      isTransaction: !this.isAutocommit,
-      hasLock,
-      sql: this.#hasFurtherStatements ? `${this.#sql} (and further statements)` : this.#sql,
-    };
-  }
-
-  /** The connection goes on, once its client has ended the transaction too. */
-  async kill(): Promise<KillOutcome> {
-    if (this.rebuild?.isCopyingBack) return "rebuilding";
-    if (this.#isRunning)
-      return new Promise((resolve) => {
-        this.#killers.push(resolve);
-        this.#writers.dropGone();
-      });
-    this.#abort(killedByOperator());
-    this.#awaitNextCall();
-    return "killed";
-  }
-
   /** Only between statements. Rolls back an open transaction. */
   close(): void {
     this.endTransaction(null);
@@ -273,10 +241,11 @@ export class Session implements Killable {
 
   /** Only between statements. With an `error`, statements get that until the client ends the transaction too. */
   endTransaction(error: SqlError | null): void {
-    assert(!this.#isRunning, "a transaction is ended only between statements");
+    assert(!this.#work.isRunning, "a transaction is ended only between statements");
     this.#abort(error);
-    this.#leaveTurn();
-    this.#context.openWork.delete(this);
+    // A migrator keeps its turn after a kill, because a table may be half rebuilt.
+    if (error === null || !this.#keepsTurn(this.values)) this.#leaveTurn();
+    this.#context.openWork.delete(this.#work);
   }
 
   forgetTemporaryObjects(): void {
@@ -289,16 +258,11 @@ export class Session implements Killable {
     work: () => Promise<T>,
   ): Promise<T | SqlError> {
     const { replica, observations, writes, openWork, lockHolds } = this.#context;
-    assert(!this.#isRunning, "a session runs one call at a time");
-    this.#isRunning = true;
+    this.#work.beginCall(queries);
     const startedAt = replica.clock.now();
-    replica.clock.cancel(this.#idleTimer);
-    this.#noteSilence(Number.POSITIVE_INFINITY);
+    this.#idleTimer.stop();
     this.#begunDuring = this.#context.exclusiveWork;
-    this.#sql = queries[0]?.sql ?? "";
-    this.#hasFurtherStatements = queries.length > 1;
-    openWork.add(this, startedAt);
-    let ofKill: KillOutcome = "finished";
+    openWork.add(this.#work, startedAt);
     try {
       if (this.isGone) throw clientHasGone();
       if (this.#transaction?.kind !== "failed" && !this.#onlySetsValue(queries)) this.#checkHome();
@@ -306,50 +270,34 @@ export class Session implements Killable {
       if (result === null) return result;
       observations.noteResult(queries, result);
       if (result.hasCommitted) writes.add(replica.clock.now() - startedAt);
-      if (!this.#isEndedByKill(result.failure?.code)) return result;
-      ofKill = result.hasCommitted ? "partlyCommitted" : "killed";
-      return { ...result, failure: failureOf(killedByOperator()) };
+      const ofKill = this.#work.errorOfKill(result.failure?.code, result.hasCommitted);
+      return ofKill === null ? result : { ...result, failure: failureOf(ofKill) };
     } catch (thrown) {
       let error =
         thrown instanceof LockTimeout
           ? busy(thrown.message + (await lockHolds.explain()))
           : sqlErrorOf(thrown);
       if (error instanceof FatalTask) observations.noteFatal(queries, replica.clock.now() - startedAt);
-      if (this.#isEndedByKill(error.code)) {
-        ofKill = "killed";
-        error = killedByOperator();
-      }
+      error = this.#work.errorOfKill(error.code, false) ?? error;
       observations.noteError(error.code);
       this.#context.noteFailure(error);
       return error;
     } finally {
-      this.#isRunning = false;
       this.holdMemory(0);
       this.isAmongWriters = false;
-      if (this.#killers.length > 0) this.#finishKill(ofKill);
+      this.#work.endCall();
       this.#awaitNextCall();
     }
   }
 
-  /** A call that is given up fails with one of these. Any other outcome stands, above all an unknown one. */
-  #isEndedByKill(code: string | undefined): boolean {
-    return this.#killers.length > 0 && (code === "SQLITE_INTERRUPT" || code === "SQLITE_BUSY");
-  }
-
-  #finishKill(ofCall: KillOutcome): void {
-    if (!this.isAutocommit) this.#abort(killedByOperator());
-    for (const tell of this.#killers.splice(0)) tell(this.isAutocommit ? ofCall : "killed");
-  }
-
   /** Gives up what the session does not need between two calls. */
   #awaitNextCall(): void {
-    const { replica, openWork, futureTenants } = this.#context;
-    if (!this.#hasOpenTransaction) openWork.delete(this);
-    if (this.#transaction?.kind === "writing") this.#watchIdleness();
+    const { openWork, futureTenants } = this.#context;
+    if (!this.#hasOpenTransaction) openWork.delete(this.#work);
+    if (this.#transaction?.kind === "writing") this.#idleTimer.watchTransaction();
     else {
       futureTenants.delete(this.#stream);
-      if (this.rebuild?.isStep)
-        this.#idleTimer = replica.clock.at(replica.clock.now() + REBUILD_PAUSE_MS, () => this.#leaveTurn());
+      if (this.rebuild?.isStep) this.#idleTimer.watchRebuild(() => this.#leaveTurn());
       else if (!this.#keepsTurn(this.values)) this.#leaveTurn();
     }
   }
@@ -373,7 +321,8 @@ export class Session implements Killable {
   async #dispatch(queries: readonly Query[], mostBytes: number): Promise<TaskResult | null> {
     const transaction = this.#transaction;
     const first = queries[0]!;
-    const kind = kindOf(first.sql);
+    const statement = sqlTextOf(first.sql);
+    const { kind } = statement;
     if (transaction?.kind === "failed") {
       const { error, isBaseApplied } = transaction;
       this.#transaction = endsTransaction(kind) ? null : { kind: "failed", error };
@@ -385,7 +334,7 @@ export class Session implements Killable {
     if (kind === "begin" || kind === "beginReadOnly") {
       if (transaction !== null)
         throw new SqlError("SQLITE_ERROR", "cannot start a transaction within a transaction");
-      if (kind === "beginReadOnly" || this.#policy.isReadOnly) await this.#beginReading(kind, first.sql);
+      if (kind === "beginReadOnly" || this.#policy.isReadOnly) await this.#beginReading(statement);
       else if (this.#policy.defersBegin && isDeferredBegin(first.sql))
         this.#transaction = { kind: "deferred" };
       else await this.#beginWriting(true);
@@ -393,7 +342,7 @@ export class Session implements Killable {
     }
     if (transaction?.kind === "readOnly") {
       if (!isControl(kind)) return this.#read(this.#taskOf([first], "whole", mostBytes, "readOnly"));
-      if (!transaction.isOpenAfter(kind, first.sql)) this.#abort(null);
+      if (!transaction.isOpenAfter(statement)) this.#abort(null);
       return null;
     }
     if (transaction?.kind === "deferred" && endsTransaction(kind)) {
@@ -406,7 +355,7 @@ export class Session implements Killable {
         leading(queries, (next) => !isControl(next)),
         mostBytes,
       );
-    if (kind === "savepoint" && this.#policy.isReadOnly) return this.#beginReading(kind, first.sql);
+    if (kind === "savepoint" && this.#policy.isReadOnly) return this.#beginReading(statement);
     if (kind === "savepoint")
       return this.#runInTurn(await this.#beginWriting(false), this.#taskOf([first], "plain", mostBytes));
     const hasForeignKeys = kind === "pragma" ? foreignKeysSetBy(first.sql) : null;
@@ -519,19 +468,15 @@ export class Session implements Killable {
     observations.noteLockWait(replica.clock.now() - since);
   }
 
-  #noteSilence(since: number): void {
-    if (this.#endTurn !== null) this.#context.silentSince = since;
-  }
-
   #leaveTurn(): void {
-    this.#noteSilence(Number.POSITIVE_INFINITY);
+    this.#idleTimer.stop();
     if (this.#endTurn !== null) this.#context.turnHolder = null;
     this.#endTurn?.();
     this.#endTurn = null;
   }
 
-  async #beginReading(kind: StatementKind, sql: string): Promise<null> {
-    this.#transaction = new ReadOnlyTransaction(await this.#pin(true), kind === "savepoint" ? sql : null);
+  async #beginReading(begin: SqlText): Promise<null> {
+    this.#transaction = new ReadOnlyTransaction(await this.#pin(true), begin);
     return null;
   }
 
@@ -613,10 +558,10 @@ export class Session implements Killable {
   /** Ends the transaction without a commit. With an `error`, statements get that until the client ends it too. */
   #abort(error: SqlError | null): void {
     const transaction = this.#transaction;
-    const isUnnoticed = error !== null && transaction?.kind === "writing" && !this.#isRunning;
+    const isUnnoticed = error !== null && transaction?.kind === "writing" && !this.#work.isRunning;
     const isBaseApplied = isUnnoticed ? this.#context.chain.confirm(transaction.attempt.ahead) : undefined;
     this.#transaction = error === null ? null : { kind: "failed", error, isBaseApplied };
-    this.#context.replica.clock.cancel(this.#idleTimer);
+    this.#idleTimer.stop();
     if (transaction?.kind === "readOnly") this.#context.pages.release(transaction.snapshot);
     if (transaction?.kind !== "writing") return;
     const { defer_foreign_keys: _ended, ...pragmas } = this.values.pragmas;
@@ -624,17 +569,6 @@ export class Session implements Killable {
     this.#context.futureTenants.delete(this.#stream);
     transaction.attempt.thread.drop(this.#stream);
     transaction.attempt.end();
-  }
-
-  #watchIdleness(): void {
-    const { idleTimeout } = this.#policy;
-    if (idleTimeout === "never") return;
-    const { replica, timeouts } = this.#context;
-    this.#noteSilence(replica.clock.now());
-    this.#idleTimer = replica.clock.at(replica.clock.now() + timeouts.idleTransactionMs, () => {
-      if (idleTimeout === "unlessUnlimited" && this.isUnlimited) this.#watchIdleness();
-      else this.endTransaction(idleForTooLong(timeouts.idleTransactionMs));
-    });
   }
 }
 
