@@ -8,10 +8,12 @@ import type { LockWait } from "./directory/directory-lock.js";
 /** pm2 stops the old process after 3 s, and kills it 1.6 s later. */
 const WAIT_MS = 10_000;
 const PAUSE_MS = 100;
+/** Another thread of this process may be in the middle of its close. */
+const OWN_THREAD_WAIT_MS = 500;
 
 /**
- * `tell` is called once, when the wait begins. Another thread of this process is waited for only with
- * `followsOwnReplica`, because no process manager will stop it.
+ * `tell` is called once, when a long wait begins. Without `followsOwnReplica`, another thread of this process gets
+ * only a moment, because no process manager will stop it.
  */
 export function waitForPredecessor(
   clock: Timers,
@@ -21,8 +23,9 @@ export function waitForPredecessor(
 ): LockWait {
   let waitedMs = 0;
   return async (inUse, isOwnProcess) => {
-    if (waitedMs >= WAIT_MS || (isOwnProcess && !followsOwnReplica)) return false;
-    if (waitedMs === 0) tell(`${inUse}: waiting up to ${WAIT_MS / 1000} s for it to stop`);
+    const isBrief = isOwnProcess && !followsOwnReplica;
+    if (waitedMs >= (isBrief ? OWN_THREAD_WAIT_MS : WAIT_MS)) return false;
+    if (waitedMs === 0 && !isBrief) tell(`${inUse}: waiting up to ${WAIT_MS / 1000} s for it to stop`);
     await sleep(clock, PAUSE_MS);
     waitedMs += PAUSE_MS;
     if (isClosing()) throw new Closed(`the replica was closed while ${inUse}`);
