@@ -4,7 +4,6 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
 import { NEW_CONNECTION } from "./engine/stream-values.js";
-import { SyncSession } from "./program/sync/sync-session.js";
 import { LONG_HOLD_MS } from "./replica/sessions/lock-holds.js";
 import { drive, rowsOf, SimulatedSync } from "./sync-for-tests.js";
 import { plainQuery } from "./tasks/runner.js";
@@ -23,8 +22,7 @@ async function holdLock({ client }: SqlReplica) {
 }
 
 function syncOn({ program, threads }: SqlReplica) {
-  const { context } = new SimulatedSync(program, threads, TIMEOUTS);
-  const session = new SyncSession(context, { isReadOnly: false, timeoutMs: 3000 });
+  const session = new SimulatedSync(program, threads, TIMEOUTS).connect(3000);
   return (sql: string) => drive(rowsOf(session, plainQuery(sql)));
 }
 

@@ -1,8 +1,9 @@
 // Synchronous connections with real threads, together with the rest of the database.
 import assert from "node:assert/strict";
+import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
 import { type TestContext, test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -12,7 +13,7 @@ import { freePort } from "../../test/support/free-port.js";
 import { startMockBucket } from "../../test/support/mock-bucket.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { until } from "../../test/support/until.js";
-import { ENDLESS } from "./cluster-for-tests.js";
+import { ENDLESS, numbers } from "./cluster-for-tests.js";
 import { type DatabaseOptions, openDatabase, type ReplicatedDatabase, type SyncDatabase } from "./index.js";
 
 /** A starved machine must not fail the start. */
@@ -269,4 +270,122 @@ test("pragmas that programs check answer with what was set, and a rollback still
   assert.deepEqual(column(db, "PRAGMA temp_store"), [2]);
   db.pragma("writable_schema = ON");
   assert.throws(() => db.prepare("DELETE FROM sqlite_schema"), /writable_schema has no effect/);
+});
+
+test("async runs its callback later, in its caller's context, and commits it as a transaction of its own", async (t) => {
+  const { database, db } = open(t, { dataDir: scratchFolder() });
+  const request = new AsyncLocalStorage<number>();
+  const add = db.transaction(function (this: unknown, value: unknown) {
+    db.prepare("INSERT INTO t VALUES (?)").run(value);
+    if (value === "thrown") throw new RangeError("no");
+    return value === "promised" ? Promise.resolve() : [this, request.getStore()];
+  });
+  const calls = ["a", "thrown", "promised", "b"].map((value, i) =>
+    request.run(i, () => add.async.call("self", value)).catch(String),
+  );
+  db.exec("INSERT INTO t VALUES ('first')");
+  assert.deepEqual(await Promise.all(calls), [
+    ["self", 0],
+    "RangeError: no",
+    "TypeError: Transaction function cannot return a promise",
+    ["self", 3],
+  ]);
+  assert.deepEqual(column(db), ["first", "a", "b"]);
+  await assert.rejects(db.transaction(() => db.exec("nonsense")).async(), database.betterSqlite3.SqliteError);
+  await assert.rejects(db.transaction(async () => assert.fail("it has begun")).async(), /remove its async/);
+  const reader = database.connectSync({ readonly: true });
+  assert.deepEqual(await reader.transaction(column).async(reader), ["first", "a", "b"]);
+});
+
+test("async rejects inside a transaction, waits for an iterator, and ends with its connection", async (t) => {
+  const { database, db } = open(t);
+  const add = db.transaction(() => db.exec("INSERT INTO t VALUES (1)") && undefined);
+  const [inner] = await db.transaction(() => [add.async().catch(String)]).async();
+  assert.match((await inner)!, /cannot be called inside a transaction/);
+  const rows = db.prepare("SELECT 1").iterate();
+  const waiting = add.async();
+  await sleep(50);
+  assert.deepEqual(column(db), []);
+  rows.return!();
+  await waiting;
+  const never = add.async();
+  db.close();
+  await assert.rejects(never, { code: "CLOSED", name: "SqliteError" });
+  await assert.rejects(add.async(), /not open/);
+  const other = database.connectSync();
+  assert.deepEqual(column(other), [1]);
+  await Promise.all([
+    assert.rejects(other.transaction(() => {}).async(), { code: "CLOSED" }),
+    database.close(),
+  ]);
+});
+
+test("Y2: a synchronous write finishes a large commit of async, and a stream of them starves no callback", async (t) => {
+  const { database, db } = open(t, { dataDir: scratchFolder() });
+  const other = database.connectSync(PATIENT);
+  const large = db.transaction(() => {
+    db.exec("INSERT INTO t VALUES (randomblob(5e6))");
+    assert.throws(() => other.exec("INSERT INTO t VALUES (0)"), /another transaction of this process/);
+    queueMicrotask(() => other.exec("INSERT INTO t VALUES (1)"));
+  });
+  await large.async();
+  assert.deepEqual(column(db, "SELECT length(a) FROM t"), [5e6, 1]);
+  let hasRun = false;
+  const call = db.transaction(() => (hasRun = true)).async();
+  const writeOn = async (): Promise<void> => {
+    for (; !hasRun; await nextTurn()) db.transaction(() => db.exec("INSERT INTO t VALUES (2)"))();
+  };
+  await Promise.all([call, writeOn(), writeOn()]);
+});
+
+test("callers that alternate between async and synchronous writes leave the event loop its turns", async (t) => {
+  const { db } = open(t);
+  const insert = db.prepare("INSERT INTO t VALUES (1)");
+  // No two of these fit into one batch, so there is always a commit whose answer a synchronous write can take.
+  const slow = db.transaction(() => void [insert.run(), block(5)]);
+  let turns = 0;
+  let isOver = false;
+  const counting = (async () => {
+    for (; !isOver; await nextTurn()) turns += 1;
+  })();
+  const caller = async (): Promise<boolean> => {
+    let hasAlwaysWaited = true;
+    for (let i = 0; i < 10; i += 1) {
+      const before = turns;
+      await slow.async();
+      insert.run();
+      hasAlwaysWaited &&= turns > before;
+    }
+    return hasAlwaysWaited;
+  };
+  const verdicts = await Promise.all(Array.from({ length: 8 }, caller));
+  isOver = true;
+  await counting;
+  assert.deepEqual(verdicts, Array(8).fill(true));
+});
+
+test("a stack overflow in a callback of async commits no part of it", async (t) => {
+  const { db } = open(t);
+  const read = db.prepare("SELECT count(*) FROM t").pluck();
+  const descend = (): number => (read.get() as number) + descend();
+  const add = db.transaction(
+    (value: number) => db.exec(`INSERT INTO t VALUES (${value})`) && value === 2 && descend(),
+  );
+  const outcomes = await Promise.allSettled([1, 2, 3].map((value) => add.async(value)));
+  assert.equal(outcomes[1]!.status, "rejected");
+  assert.deepEqual(
+    column(db),
+    [1, 3].filter((value) => outcomes[value - 1]!.status === "fulfilled"),
+  );
+});
+
+test("iterate in a transaction keeps its rows in a file, once the program writes beside it", (t) => {
+  const { db } = open(t, { dataDir: scratchFolder() });
+  db.exec(`INSERT INTO t SELECT zeroblob(100000) FROM ${numbers(50)}`).unsafeMode();
+  const insert = db.prepare("INSERT INTO t VALUES (?)");
+  db.transaction(() => {
+    for (const row of db.prepare<[], { a: Buffer }>("SELECT a FROM t").iterate())
+      insert.run(row.a.subarray(1));
+  })();
+  assert.deepEqual(column(db, "SELECT count(*) FROM t WHERE a = zeroblob(99999)"), [50]);
 });

@@ -50,6 +50,14 @@ test("a statement takes one round trip at the leader, two at a follower, and one
     assert.deepEqual(trips, [1, 3, 3, 2]);
   }));
 
+test("a follower takes four if another follower has the lock", () =>
+  onCluster(async (follower, leader, cluster, replicaOf) => {
+    const tripsOf = await spread(cluster, leader);
+    const other = replicaOf(cluster.ids.find((id) => id !== follower.id && id !== leader.id)!);
+    for (let i = 0; i < 3; i += 1) await other.client.execute(INSERT);
+    assert.equal(await tripsOf(() => follower.client.execute(INSERT)), 4);
+  }));
+
 test("ten transactions take no more round trips than one, and little more from two replicas", () =>
   onCluster(async (follower, leader, cluster) => {
     const tripsOf = await spread(cluster, leader);

@@ -1,84 +1,20 @@
 // The rules of synchronous connections, clause by clause, in virtual time.
 import assert from "node:assert/strict";
-import { test } from "node:test";
-import type { PageCluster } from "../../test/support/page-cluster.js";
-import { Overloaded } from "../library/for-products/errors.js";
-import { onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
-import { SyncSession } from "./program/sync/sync-session.js";
-import type { SessionTimeouts } from "./replica/sessions/context.js";
-import { drive, rowsOf, SAME, SimulatedSync } from "./sync-for-tests.js";
+import { TIMEOUTS } from "./cluster-for-tests.js";
+import { drive, openCursor, SAME } from "./sync-for-tests.js";
+import {
+  AT_ONCE_MS,
+  COUNT,
+  INSERT,
+  insertInVain,
+  overload,
+  scene,
+  TIMEOUT_MS,
+} from "./sync-scenes-for-tests.js";
 import { plainQuery } from "./tasks/runner.js";
 
-const COUNT = "SELECT count(*) FROM t";
-const INSERT = "INSERT INTO t VALUES (1)";
-const TIMEOUT_MS = 1000;
-const AT_ONCE_MS = 20;
 const OWN_THREAD = { code: "SQLITE_BUSY", message: /another transaction of this process/ };
 const NO_MAJORITY = { code: "SQLITE_BUSY", message: /majority/ };
-
-interface Connection {
-  readonly session: SyncSession;
-  /** Resolves with the first value. */
-  run(sql: string, isConfirmed?: boolean): Promise<unknown>;
-}
-
-interface Scene extends Connection {
-  /** This follower has the synchronous connections. */
-  readonly own: SqlReplica;
-  readonly leader: SqlReplica;
-  readonly cluster: PageCluster;
-  readonly sync: SimulatedSync;
-  connect(): Connection;
-  failsWithin(ms: number, call: Promise<unknown>, expected: object): Promise<void>;
-}
-
-function scene(
-  name: string,
-  work: (scene: Scene) => Promise<void>,
-  timeouts: Partial<SessionTimeouts> = {},
-): void {
-  test(name, () =>
-    onCluster(async (own, leader, cluster) => {
-      await own.client.execute("CREATE TABLE t (a)");
-      const sync = new SimulatedSync(own.program, own.threads, TIMEOUTS);
-      const connect = (): Connection => {
-        const session = new SyncSession(sync.context, { isReadOnly: false, timeoutMs: TIMEOUT_MS });
-        return {
-          session,
-          run: async (sql, isConfirmed) =>
-            (await drive(rowsOf(session, plainQuery(sql), isConfirmed)))[0]?.[0],
-        };
-      };
-      const failsWithin: Scene["failsWithin"] = (ms, call, expected) =>
-        assert.rejects(Promise.race([call, cluster.sleep(ms)]), expected);
-      await assert.doesNotReject(work({ ...connect(), own, leader, cluster, sync, connect, failsWithin }));
-    }, timeouts),
-  );
-}
-
-/** Resolves when the entry of an insert is about to leave, which it never does. */
-function insertInVain({ cluster, leader }: Scene): Promise<void> {
-  const { replica } = cluster.life(leader.id);
-  const propose = replica.propose.bind(replica);
-  return new Promise((resolve, reject) => {
-    replica.propose = () => {
-      replica.propose = propose;
-      resolve();
-      return new Promise(() => {});
-    };
-    leader.client.execute(INSERT).catch(reject);
-  });
-}
-
-/** Returns the function that ends the overload. */
-function overload({ cluster, own }: Scene): () => void {
-  const { replica } = cluster.life(own.id);
-  const propose = replica.propose.bind(replica);
-  replica.propose = () => Promise.reject(new Overloaded("its disk is behind"));
-  return () => {
-    replica.propose = propose;
-  };
-}
 
 scene(
   "Y1 next callback: only the reads of one callback share a catch-up",
@@ -113,11 +49,11 @@ scene(
   async ({ run, session, cluster, own }) => {
     const { pins } = cluster.life(own.id).machine.durable.state;
     await run(INSERT);
-    const cursor = await drive(session.openCursor("SELECT a FROM t", () => {}));
+    const cursor = await drive(openCursor(session, plainQuery("SELECT a FROM t")));
     await own.client.execute("DELETE FROM t");
     assert.equal(await run(COUNT), 0n);
     await cluster.sleep(1000);
-    assert.deepEqual(cursor.next((prepared) => prepared.row(100)).value, [1n]);
+    assert.deepEqual(cursor.next().value, [1n]);
     cursor.close();
     await cluster.sleep(AT_ONCE_MS);
     assert.ok(pins.isEmpty);
@@ -242,6 +178,73 @@ scene(
   },
 );
 
+scene(
+  "Y3 lost transaction: only its first error and its COMMIT invite a retry",
+  async ({ run, session, leader }) => {
+    const holder = await leader.client.begin();
+    await run("BEGIN");
+    await assert.rejects(run(INSERT), { code: "SQLITE_BUSY" });
+    await holder.execute("COMMIT");
+    const lasting = { code: "SQLITE_ABORT", message: /run all of it again: database is locked/ };
+    await assert.rejects(run(INSERT), lasting);
+    await assert.rejects(drive(session.inspect(COUNT, () => null)), lasting);
+    await assert.rejects(drive(openCursor(session, plainQuery(COUNT))), lasting);
+    await assert.rejects(run("COMMIT"), { code: "SQLITE_BUSY" });
+    assert.equal(await run(COUNT), 0n);
+  },
+);
+
+scene(
+  "a write in exclusive work that is overtaken invites no retry",
+  async ({ run, own, leader, cluster }) => {
+    const work = own.exclusively(async () => {
+      await run(INSERT);
+      cluster.isolate(own.id);
+      await leader.client.execute(INSERT);
+      cluster.heal();
+      await cluster.sleep(2000);
+      await run(INSERT);
+    });
+    await assert.rejects(work, { code: "SQLITE_ABORT", message: /another replica has written/ });
+  },
+);
+
+scene("a cursor in a transaction reads no further than the program, beside other queries", async (given) => {
+  const { run, session } = given;
+  await run("BEGIN");
+  await run(COUNT);
+  const endless = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n";
+  const cursor = await drive(openCursor(session, plainQuery(endless)));
+  for (let i = 1n; i < 5n; i += 1n) assert.deepEqual([cursor.next().value, await run(COUNT)], [[i], 0n]);
+  // Reading ahead would have taken the whole time limit, which SQLite's progress counts here.
+  assert.ok(given.sync.context.host.now() < TIMEOUTS.statementTimeoutMs);
+  cursor.close();
+  await run("COMMIT");
+});
+
+for (const [where, before] of Object.entries({
+  "in a transaction": "BEGIN",
+  "beside temporary tables": "CREATE TEMP TABLE x (a)",
+}))
+  scene(`Y1 later writes: a cursor ${where} does not see them`, async ({ run, session }) => {
+    for (const sql of [before, "INSERT INTO t VALUES (1), (x'02'), ('3')"]) await run(sql);
+    const cursor = await drive(openCursor(session, plainQuery("SELECT a FROM t")));
+    const rows = [cursor.next().value];
+    await run("UPDATE t SET a = 0");
+    if (session.isInTransaction) await run("COMMIT");
+    for (let next = cursor.next(); !next.done; next = cursor.next()) rows.push(next.value);
+    assert.deepEqual(rows, [[1n], [new Uint8Array([2])], ["3"]]);
+  });
+
+scene("a cursor ends with the error of its lost transaction", async ({ run, session, cluster }) => {
+  for (const sql of ["BEGIN", INSERT, INSERT]) await run(sql);
+  const cursor = await drive(openCursor(session, plainQuery("SELECT a FROM t")));
+  cursor.next();
+  await cluster.sleep(2 * TIMEOUTS.idleTransactionMs);
+  assert.throws(() => cursor.next(), /idleTransactionMs/);
+  await run("ROLLBACK");
+});
+
 scene("Y4 begin: a transaction begun with BEGIN sees no row that gets lost", async (given) => {
   await insertInVain(given);
   await given.run("BEGIN");
@@ -251,7 +254,7 @@ scene("Y4 begin: a transaction begun with BEGIN sees no row that gets lost", asy
 scene("Y4 unconfirmed: a transaction() that has only read a lost row fails at its end", async (given) => {
   const { run } = given;
   await insertInVain(given);
-  await run("BEGIN", false);
+  await run("BEGIN", true);
   assert.equal(await run(COUNT), 1n);
   await assert.rejects(run("COMMIT"), { code: "SQLITE_BUSY" });
   assert.equal(await run(COUNT), 0n);

@@ -10,7 +10,7 @@ import { blocksOf } from "../support/document-examples.js";
 import { Example, IDS } from "../support/example.js";
 import { until } from "../support/until.js";
 
-const LIBRARIES = ["drizzle", "kysely", "knex", "betterAuth", "langGraph"];
+const LIBRARIES = ["drizzle", "drizzleAsync", "kysely", "knex", "betterAuth", "langGraph"];
 const ENV = {
   BETTER_AUTH_SECRET: "only-for-this-test-0123456789-ABCDEFGHIJ",
   BETTER_AUTH_URL: "http://127.0.0.1",
@@ -126,7 +126,7 @@ test("Drizzle, Kysely, Knex, better-auth and LangGraph on connectSync", async (t
   });
 
   await t.test(
-    "without a majority, only the first call waits, and the process answers HTTP",
+    "without a majority, only the first call blocks, and the process answers HTTP",
     STEP,
     async () => {
       await app.project.kill(second);

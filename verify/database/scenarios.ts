@@ -29,7 +29,7 @@ export const SQL_SCENARIOS: Scenarios = {
     delaysCommits: true,
     maxAgeMs: 0,
     hasWitness: false,
-    act: ["batch", "stream", "sync"],
+    act: ["batch", "stream", "sync", "async"],
   },
   "full-disk-beside-witness": {
     hasWitness: true,
@@ -59,6 +59,8 @@ export const SQL_SCENARIOS: Scenarios = {
     programHangs: false,
     lastingFault: "a migrator's machine stays silent",
   },
+  "async-callbacks": { act: ["async", "sync", "exclusive"], hasWitness: false, programHangs: false },
+  "async-in-flight": { act: "async", hasSmallStatements: true, delaysCommits: true, maxAgeMs: 0 },
   "port-clients": { usesPorts: true, programHangs: false },
   "port-transactions": {
     usesPorts: true,

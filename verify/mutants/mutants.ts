@@ -3,6 +3,7 @@
 import { ACCEPTOR_MUTANTS } from "./acceptor-mutants.js";
 import { ADMIN_MUTANTS } from "./admin-mutants.js";
 import { ARCHIVE_MUTANTS } from "./archive-mutants.js";
+import { ASYNC_MUTANTS } from "./async-mutants.js";
 import { AUTH_MUTANTS } from "./auth-mutants.js";
 import { BORDER_MUTANTS } from "./border-mutants.js";
 import { CLIENT_MUTANTS } from "./client-mutants.js";
@@ -66,6 +67,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...PAGE_MUTANTS,
   ...BORDER_MUTANTS,
   ...SYNC_MUTANTS,
+  ...ASYNC_MUTANTS,
   ...ADMIN_MUTANTS,
   ...SERVICE_MUTANTS,
   ...ARCHIVE_MUTANTS,

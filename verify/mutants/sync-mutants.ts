@@ -39,9 +39,9 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
   {
     name: "Y1 cursor",
     what: "a cursor never gives its pin back",
-    file: "src/database/program/sync/cursor.ts",
-    find: "this.#context.pins.release(this.#pin);",
-    replace: "",
+    file: "src/database/program/sync/cursors.ts",
+    find: "context.pins.release(pin);\n            this.forgetSpare();",
+    replace: "this.forgetSpare();",
     caughtBy: BY_TEST,
   },
   {
@@ -120,8 +120,8 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: "Y3 fail fast",
     what: "every call waits for a majority that is known to be gone",
     file: "src/database/replica/serving/bounded-waits.ts",
-    find: "this.#probe !== null",
-    replace: "false",
+    find: "if (this.#isMajorityGone)",
+    replace: "if (false)",
     caughtBy: BY_TEST,
   },
   {
@@ -136,8 +136,8 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: "Y3 forgotten",
     what: "a forgotten transaction keeps the write lock for good",
     file: "src/database/replica/serving/sync-turn.ts",
-    find: "this.#watchIdleness();",
-    replace: "",
+    find: "this.#watchIdleness();\n        return this.#attempt;",
+    replace: "return this.#attempt;",
     caughtBy: BY_TEST,
   },
   {

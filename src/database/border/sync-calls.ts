@@ -1,4 +1,4 @@
-// What a synchronous connection asks of the replica's thread, while it sleeps. The program chooses the `id` of each pin
+// What a synchronous connection asks of the replica's thread. The program chooses the `id` of each pin
 // and turn, so that it can release one whose answer it has not had. The calls reject with an `SqlError`.
 import type { Snapshot, StateId } from "../blocks/blocks.js";
 import type { Link } from "../blocks/changes/links.js";
@@ -21,6 +21,8 @@ export interface PinRequest extends GrantRequest {
 export interface TurnRequest extends GrantRequest {
   /** The turn begins on the latest state, with no commit in flight. Otherwise that is checked when it ends. */
   readonly isConfirmed: boolean;
+  /** The program's thread sleeps until it has the turn (Y2). Otherwise the turn is for callbacks of `async`. */
+  readonly blocksProgram: boolean;
 }
 
 export interface Grant {

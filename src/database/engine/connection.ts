@@ -11,7 +11,7 @@ import { Code, sqliteError } from "./codes.js";
 import { DatabaseFile } from "./database-file.js";
 import { checkDrop } from "./dropped-table.js";
 import type { Access, Counter, Engine } from "./engine.js";
-import { errorOfFile, Handle } from "./handle.js";
+import { Handle, usingFiles } from "./handle.js";
 import type { MemoryAccount } from "./memory-budget.js";
 import type { Prepared } from "./prepared.js";
 import { QueryExecution } from "./query-execution.js";
@@ -49,6 +49,7 @@ export interface OpenQuery {
   readonly prepared: Prepared;
   /** Returns whether there is a row. */
   step(): boolean;
+  close(): void;
 }
 
 interface Compiled {
@@ -103,7 +104,7 @@ export class Connection {
   #hasHiddenState = false;
   /** The open transaction has changed the schema, and a rollback would change it back. */
   #isSchemaUncommitted = false;
-  #openQuery: Prepared | null = null;
+  readonly #openQueries = new Set<Prepared>();
   /** It grows whenever the schema that this connection sees may have changed. */
   schemaChanges = 0;
 
@@ -225,29 +226,28 @@ export class Connection {
     return this.#cache.get(sql)?.prepared;
   }
 
-  /** For a query that writes nothing. Until `closeQuery`, the connection must keep its view, and run nothing else. */
+  /** For a query that writes nothing. Until it is closed, the connection must keep its view, and only read. */
   openQuery(sql: string, conditions: Conditions): OpenQuery {
     const { prepared, facts } = this.#withQuotesOfSchema(sql, conditions, () =>
       this.#compile(sql, conditions),
     );
     const step = (): boolean =>
       orThrow(this.#forClient({ facts, conditions, prepared, reason: null }, () => prepared.step()));
-    this.#openQuery = prepared;
+    this.#openQueries.add(prepared);
     this.handle.engine.instance.localTime.forgetZone();
     // SQLite may compile it again in the first step.
     return {
       prepared,
       step: () => (prepared.isRunning ? step() : this.#withQuotesOfSchema(sql, conditions, step)),
+      close: () => {
+        if (this.#openQueries.delete(prepared)) prepared.finalize();
+      },
     };
   }
 
-  closeQuery(): void {
-    this.#openQuery?.finalize();
-    this.#openQuery = null;
-  }
-
   close(): void {
-    this.closeQuery();
+    for (const prepared of this.#openQueries) prepared.finalize();
+    this.#openQueries.clear();
     this.forgetStatements();
     this.#schemaProbe?.finalize();
     this.handle.close();
@@ -350,12 +350,8 @@ export class Connection {
     // This build lacks it.
     if (pragma.name === "encoding") return "SELECT 'UTF-8' AS encoding";
     if (pragma.name !== "data_version") return this.values.answerFor(pragma.name);
-    try {
-      // SQLite's own number can only be compared on one connection.
-      return `SELECT ${this.file.changeCounter()} AS data_version`;
-    } catch (thrown) {
-      throw errorOfFile(thrown);
-    }
+    // SQLite's own number can only be compared on one connection.
+    return `SELECT ${usingFiles(() => this.file.changeCounter())} AS data_version`;
   }
 
   #noteEffects({ verb, tables, configuresVirtualTable }: Facts): void {

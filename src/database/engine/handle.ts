@@ -147,6 +147,15 @@ function severalStatements(): SqlError {
   );
 }
 
+/** For work that uses files outside a call of SQLite. It throws their errors as an `SqlError`. */
+export function usingFiles<T>(work: () => T): T {
+  try {
+    return work();
+  } catch (thrown) {
+    throw errorOfFile(thrown);
+  }
+}
+
 /** Throws again what is not an error of a file. */
 export function errorOfFile(thrown: unknown): SqlError {
   const message = messageOf(thrown);

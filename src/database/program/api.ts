@@ -79,8 +79,9 @@ export interface ReplicatedDatabase
   /**
    * Calls `work` while no other replica writes, and no other call of this method runs on any replica. Use it for your
    * ORM's migrator: until it ends, statements that this process has begun meanwhile have no time limit. If this
-   * replica loses the write lock and another one writes, the later writes of `work` fail with `SQLITE_BUSY`; if none of
-   * them had been committed, `work` is called again, up to three times in all.
+   * replica loses the write lock and another one writes, the later writes of `work` fail with `SQLITE_BUSY`, or with
+   * `SQLITE_ABORT` if they are synchronous; if none of them had been committed, `work` is called again, up to three
+   * times in all.
    */
   exclusively<Result>(
     work: (connection: ExclusiveConnection) => Result | PromiseLike<Result>,

@@ -40,7 +40,9 @@ function connectSync(): object {
     pragma: (sql: string) => (sql.includes("=") ? [] : refuse()),
     prepare: () => statement,
     transaction: () =>
-      Object.assign(() => refuse(), methodsOf("default deferred immediate exclusive", refuse)),
+      Object.assign(() => refuse(), methodsOf("default deferred immediate exclusive", refuse), {
+        async: async () => refuse(),
+      }),
   };
   // Drizzle would take a plain object for its options.
   return Object.setPrototypeOf(connection, connectSync.prototype);

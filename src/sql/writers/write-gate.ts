@@ -12,6 +12,16 @@ export const NO_MAJORITY =
 /** A writer has waited in vain, although the cluster works. */
 export class LockTimeout extends SqlError {}
 
+/** Every write of this replica gets this until the run of its exclusive work has ended. */
+export class Overtaken extends SqlError {
+  constructor() {
+    super(
+      "SQLITE_BUSY",
+      "another replica has written during exclusively(), because this one has lost the write lock: run it again",
+    );
+  }
+}
+
 /** Names a state of the database. Each commit leads to another. */
 type Position = number | string | bigint;
 
@@ -156,7 +166,7 @@ export class WriteGate {
    */
   exclusionFor(entry: { readonly base: Position }): Exclusion | null {
     const exclusion = this.#exclusion;
-    if (exclusion !== null && entry.base !== exclusion.expected) throw overtaken();
+    if (exclusion !== null && entry.base !== exclusion.expected) throw new Overtaken();
     return exclusion;
   }
 
@@ -172,7 +182,7 @@ export class WriteGate {
           const result = await work();
           assert(this.#exclusion === exclusion, "an exclusion lasts until its work has ended");
           if (!this.#wasInVain(exclusion)) return result;
-          if (runs === MOST_RUNS) throw overtaken();
+          if (runs === MOST_RUNS) throw new Overtaken();
         } catch (error) {
           if (runs === MOST_RUNS || !this.#wasInVain(exclusion)) throw error;
         } finally {
@@ -206,10 +216,4 @@ export class WriteGate {
     if (this.#exclusion !== exclusion || exclusion.mayHaveWritten || !access.replica.isReadable) return false;
     return access.position !== exclusion.expected;
   }
-}
-
-function overtaken(): SqlError {
-  return busy(
-    "another replica has written during exclusively(), because this one has lost the write lock: run it again",
-  );
 }

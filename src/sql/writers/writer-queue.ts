@@ -87,14 +87,16 @@ export abstract class WriterQueue<Batch extends object, Outcomes> {
   }
 
   /**
-   * A turn for which the program's thread sleeps, so it comes before those that need that thread (Y2). It waits until
-   * its client is gone. Unless it `catchesUp`, the caller must check what it has read.
+   * A turn for SQL in the program's thread. If that sleeps for it, it comes before those that need that thread (Y2). It
+   * waits until its client is gone. Unless it `catchesUp`, the caller must check what it has read.
    */
-  turnAhead(client: Client, catchesUp: boolean): Promise<() => void> {
+  turnOfProgram(client: Client, catchesUp: boolean): Promise<() => void> {
     const mark = catchesUp ? this.#gate.mark() : 0;
     const catchingUp = catchesUp ? this.#gate.catchUpEarly() : undefined;
     const deadline = Number.POSITIVE_INFINITY;
-    const first = this.queue.findIndex((other) => other.batch === null && other.client.needsProgram);
+    const first = client.needsProgram
+      ? -1
+      : this.queue.findIndex((other) => other.batch === null && other.client.needsProgram);
     return new Promise((resolve, reject) =>
       this.#add({ client, batch: null, mark, catchingUp, deadline, resolve, reject }, first),
     );

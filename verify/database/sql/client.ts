@@ -5,6 +5,7 @@ import { Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js"
 import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
 import { trace } from "../../search/current-run.js";
+import { callAsync } from "./async-callers.js";
 import { isSqlError, marked } from "./history.js";
 import { LastingStream } from "./lasting-stream.js";
 import { DONE, failed, resultOf } from "./native.js";
@@ -37,6 +38,7 @@ export class Client {
     const acts = {
       lasting: () => new StreamUser(this.#stage, this.#number, new LastingStream(this.#stage, server)).use(),
       sync: () => this.#useSync(server),
+      async: () => callAsync(this.#stage, server, this.#number),
       stream: () => new StreamUser(this.#stage, this.#number, client.stream()).use(),
       batch: () =>
         this.batch(
@@ -60,6 +62,7 @@ export class Client {
         stream: 6,
         lasting: 4,
         sync: 3,
+        async: 3,
         batch: statements.areSmall ? 20 : 4,
         script: 4,
         queries: 4,
@@ -177,9 +180,14 @@ export class Client {
     let work = Promise.resolve();
     try {
       await server.exclusively((shared) => {
-        work = this.#stage.dice.chance(0.3)
-          ? this.#useSync(server)
-          : new StreamUser(this.#stage, this.#number, this.#maybeImpatient(server, shared).stream()).use();
+        const stage = this.#stage;
+        const migrators = {
+          stream: () =>
+            new StreamUser(stage, this.#number, this.#maybeImpatient(server, shared).stream()).use(),
+          sync: () => this.#useSync(server),
+          async: () => callAsync(stage, server, this.#number),
+        };
+        work = migrators[stage.dice.weighted({ stream: 7, sync: 3, async: 2 })]();
         // The product may answer an error of the work by running it again.
         return work.catch((error: Error) => this.#stage.world.fail(error));
       });

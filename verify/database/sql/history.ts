@@ -4,6 +4,7 @@
 import assert from "node:assert/strict";
 import type { StateId } from "../../../src/database/blocks/blocks.js";
 import type { CommitEntry } from "../../../src/database/blocks/changes/entry.js";
+import { isControl, kindOf } from "../../../src/database/engine/statement-kind.js";
 import type { Task, TaskResult } from "../../../src/database/tasks/messages.js";
 import type { Executed } from "../../../test/support/page-cluster.js";
 import { NativeConnection } from "./native.js";
@@ -29,7 +30,7 @@ export interface Sighting {
   };
   /**
    * Only a synchronous connection has this. Its results are final at once (Y4), except in `transaction()`, where they
-   * count only if that ends without a fault.
+   * count only if that ends without a fault. A callback of `async` has none, since its caller waits as a stream does.
    */
   readonly standing?: "final" | "provisional";
   /** Counts all sightings. */
@@ -101,12 +102,16 @@ export class History {
 
   noteRun({ queries }: Task, result: TaskResult, base: StateId, draft: StateId | null): void {
     const client = Number(/client (\d+)/.exec(queries.map(({ sql }) => sql).join())?.[1]);
-    this.noteSighting(client, { base, draft, result });
+    this.noteSighting(this.latestOf(client), { base, draft, result });
   }
 
-  noteSighting(client: number, sighting: Omit<Sighting, "order">): void {
+  latestOf(client: number): Transaction | undefined {
+    return this.#latest.get(client);
+  }
+
+  noteSighting(transaction: Transaction | undefined, sighting: Omit<Sighting, "order">): void {
     this.#sightings += 1;
-    this.#latest.get(client)?.sightings.push({ ...sighting, order: this.#sightings });
+    transaction?.sightings.push({ ...sighting, order: this.#sightings });
   }
 
   /** Call this once, when all clients have ended. It takes the file at `path` from the first state to the final one. */
@@ -194,6 +199,8 @@ function place(transaction: Transaction, states: readonly StateId[]): Placed | n
   check(commits.length <= 1, "commitsOnce: it is in the log twice");
   if (commits.length === 0 && seen.every(({ sql }) => /^(?:BEGIN|SAVEPOINT|RELEASE a|ROLLBACK)/.test(sql)))
     return null;
+  // A deferred transaction may end before it has begun.
+  if (sightings.length === 0 && seen.every(({ sql }) => isControl(kindOf(sql)))) return null;
   const sighting = commits[0] ?? sightings.at(-1);
   assert.ok(sighting !== undefined, `no thread has run ${described(transaction)}`);
   check(

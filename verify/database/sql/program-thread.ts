@@ -1,5 +1,7 @@
 // The program's thread of one life of a replica: its clock, and its channel to the replica's thread. It pauses and ends
 // with its process, but it can also stall or block by itself, and outlive the replica's thread.
+import type { SyncCalls } from "../../../src/database/border/sync-calls.js";
+import type { Wait } from "../../../src/database/program/sync/waits.js";
 import type { ChannelEnd, Delivery } from "../../../src/library/threads/thread-port.js";
 import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
 import type { Task } from "../../../src/testing/virtual/event-queue.js";
@@ -11,6 +13,12 @@ import type { NewProcess } from "../world/machine.js";
 /** The code of a call whose process has ended. */
 export const CRASHED = "CRASHED";
 const MAX_DELAY_MS = 5;
+const SYNC_CALLS: readonly string[] = [
+  "pin",
+  "takeTurn",
+  "commit",
+  "commitPiece",
+] satisfies (keyof SyncCalls)[];
 
 /** One direction of the channel. Like a real port, it copies, and keeps the order. */
 class Lane implements ChannelEnd {
@@ -19,9 +27,12 @@ class Lane implements ChannelEnd {
   readonly #dice: Dice;
   readonly #queue: (() => void)[] = [];
   #receive = (_delivery: Delivery): void => {};
-  /** A sleeping receiver gets the answer with this number ahead of all else. */
-  awaited: { readonly number: number; wake(): void } | null = null;
-  lastQuestion = { name: "", number: 0 };
+  /** The items of each delivery that has yet to arrive. */
+  readonly #onTheWay = new Set<Delivery["synodItems"][number][]>();
+  /** A sleeping receiver gets the next answer to one of these calls ahead of all else. */
+  #sleeper: { readonly calls: Set<number>; wake(): void } | null = null;
+  /** The numbers of the calls that synchronous connections have sent. */
+  readonly syncCalls = new Set<number>();
   /** It sees each delivery set out, and may return what to check once that has arrived. */
   onPost = (_delivery: Delivery): (() => void) | null => null;
 
@@ -40,30 +51,40 @@ class Lane implements ChannelEnd {
     const copy = transfer.length === 0 ? structuredClone(delivery) : structuredClone(delivery, { transfer });
     const onArrival = this.onPost(copy);
     for (const item of copy.synodItems)
-      if ("name" in item && item.number !== undefined)
-        this.lastQuestion = { name: item.name, number: item.number };
-    const rest = this.#withoutAwaited(copy);
+      if ("name" in item && item.number !== undefined && SYNC_CALLS.includes(item.name))
+        this.syncCalls.add(item.number);
+    const synodItems = [...copy.synodItems];
+    this.#onTheWay.add(synodItems);
+    this.#wakeSleeper();
     this.enqueue(() => {
-      this.#receive(rest);
+      this.#onTheWay.delete(synodItems);
+      this.#receive({ synodItems });
       onArrival?.();
     });
   };
 
+  sleepUntilAnswer(calls: Set<number>, wake: () => void): void {
+    this.#sleeper = { calls, wake };
+    this.#wakeSleeper();
+  }
+
   /** A real sleeper takes the rest too, but no promise goes on before its callback ends. Here they would. */
-  #withoutAwaited(delivery: Delivery): Delivery {
-    const { awaited } = this;
-    if (awaited === null) return delivery;
-    const { synodItems } = delivery;
-    const answer = synodItems.find(
-      (item) => "kind" in item && item.kind !== "call" && item.number === awaited.number,
-    );
-    if (answer === undefined) return delivery;
-    this.awaited = null;
-    this.#sender.after(this.#drawDelayMs(), () => {
-      this.#receive({ synodItems: [answer] });
-      awaited.wake();
-    });
-    return { synodItems: synodItems.filter((item) => item !== answer) };
+  #wakeSleeper(): void {
+    const sleeper = this.#sleeper;
+    if (sleeper === null) return;
+    for (const items of this.#onTheWay) {
+      const index = items.findIndex(
+        (item) => "kind" in item && item.kind !== "call" && sleeper.calls.has(item.number),
+      );
+      if (index < 0) continue;
+      const synodItems = items.splice(index, 1);
+      this.#sleeper = null;
+      this.#sender.after(this.#drawDelayMs(), () => {
+        this.#receive({ synodItems });
+        sleeper.wake();
+      });
+      return;
+    }
   }
 
   #drawDelayMs(): number {
@@ -160,16 +181,18 @@ export class ProgramThread extends ProcessLife {
     return new Promise((resolve) => void this.stall(() => new Promise((unblock) => resolve(unblock))));
   }
 
-  /** For the question that has just been sent, while the thread is blocked. */
-  async sleepUntilAnswer(): Promise<void> {
-    await new Promise<void>((resolve) => {
-      this.#wake = () => {
-        this.#world.time.queue.isStirred = true;
-        resolve();
-      };
-      this.inbound.awaited = { number: this.outbound.lastQuestion.number, wake: this.#wake };
-    });
-    this.checkReplicaLives();
+  /** Only while the thread is blocked. */
+  async sleepThrough(wait: Wait): Promise<void> {
+    while (wait.outcome === null) {
+      await new Promise<void>((resolve) => {
+        this.#wake = () => {
+          this.#world.time.queue.isStirred = true;
+          resolve();
+        };
+        this.inbound.sleepUntilAnswer(this.outbound.syncCalls, this.#wake);
+      });
+      this.checkReplicaLives();
+    }
   }
 
   /** Synchronous connections read the simulated replica's pages directly, so they end with it. */

@@ -1,13 +1,16 @@
 // One callback of a program that makes synchronous calls. Nothing else runs in its thread until it ends. It checks how
-// long the calls wait (`blocksBriefly`, Y3), and for what (`avoidsDeadlock`, Y2).
+// long the calls wait (`blocksBriefly`, Y3), and for what (`avoidsDeadlock` and `goesAhead`, Y2).
 
 import assert from "node:assert/strict";
 import { every } from "../../../src/base/wait.js";
 import type { Steps, Wait } from "../../../src/database/program/sync/waits.js";
+import { SyncTurn } from "../../../src/database/replica/serving/sync-turn.js";
 import { Session } from "../../../src/database/replica/sessions/session.js";
 import { drive } from "../../../src/database/sync-for-tests.js";
+import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
+import type { SqlError } from "../../../src/sql/queries/sql-error.js";
 import { REQUEST_TIMEOUT_MS } from "../world/machine.js";
-import type { Server, Stage } from "./stage.js";
+import { OWN_THREAD, type Server, type Stage } from "./stage.js";
 
 /** Y1: a catch-up serves for this long. */
 const CAUGHT_UP_MS = 10;
@@ -18,6 +21,13 @@ const COMMIT_MS = 3 * REQUEST_TIMEOUT_MS;
 const CHECK_MS = 50;
 /** This is longer than the pause of a rebuild, which ends by itself, and shorter than `idleTransactionMs`. */
 const DEADLOCK_MS = 700;
+
+/** The error of a synchronous call, as the search knows it. */
+export function failureOf({ reach }: Stage, { code, message }: SqlError): Failure {
+  if (message.includes("cannot catch up with a majority")) reach("a synchronous call finds no majority");
+  const isOwn = message.includes("another transaction of this process");
+  return new Failure({ code: isOwn ? OWN_THREAD : code, message });
+}
 
 export class SyncCallback {
   readonly #stage: Stage;
@@ -68,7 +78,7 @@ export class SyncCallback {
     const { thread, program, context } = this.#server;
     const from = world.time.now();
     program.replica.port.flush();
-    const { name } = thread.outbound.lastQuestion;
+    const { name } = wait;
     const maxMs = timeoutMs + GRACE_MS + (wait.mayCommit ? COMMIT_MS : 0);
     let deadlockedMs = 0;
     let waitedMs = 0;
@@ -85,7 +95,12 @@ export class SyncCallback {
       assert.ok(waitedMs <= maxMs, `blocksBriefly: ${name} takes over ${maxMs} ms`);
       program.replica.shared.giveSignOfLife();
     });
-    await thread.sleepUntilAnswer().finally(stop);
+    await thread.sleepThrough(wait).finally(stop);
+    const holder = context.turnHolder;
+    assert.ok(
+      !(name === "takeTurn" && holder instanceof SyncTurn && holder.needsProgram && holder.waitsForProgram),
+      "goesAhead: callbacks of async have the turn that a synchronous write has asked for",
+    );
     if (name === "pin") this.#catchUps.push({ from, to: world.time.now() });
     if (name === "commitPiece") reach("a synchronous commit travels in pieces");
   }

@@ -2,9 +2,9 @@
 // those of `transaction()`, and which queries take a cursor.
 import assert from "node:assert/strict";
 import type { Cursor } from "../../../src/database/program/sync/cursor.js";
-import { SyncSession } from "../../../src/database/program/sync/sync-session.js";
+import type { SyncSession } from "../../../src/database/program/sync/sync-session.js";
 import type { Steps } from "../../../src/database/program/sync/waits.js";
-import { executionOf, rowsOf, SAME } from "../../../src/database/sync-for-tests.js";
+import { openCursor, rowsOf, SAME } from "../../../src/database/sync-for-tests.js";
 import { plainQuery } from "../../../src/database/tasks/runner.js";
 import type { Query as BoundQuery } from "../../../src/sql/hrana/backend.js";
 import { Failure, type Query, type Rows } from "../../../src/sql/hrana/client-for-tests.js";
@@ -12,9 +12,9 @@ import { SqlError } from "../../../src/sql/queries/sql-error.js";
 import type { StoredValue } from "../../../src/sql/queries/stored-value.js";
 import { isSqlError } from "./history.js";
 import { boundQuery } from "./lasting-stream.js";
-import { OWN_THREAD, type Server, type Stage, TIMEOUTS } from "./stage.js";
+import { type Server, type Stage, TIMEOUTS } from "./stage.js";
 import type { Request, UsedStream } from "./stream-user.js";
-import { SyncCallback } from "./sync-callback.js";
+import { failureOf, SyncCallback } from "./sync-callback.js";
 import { SyncRuns } from "./sync-runs.js";
 
 /** After this time a callback makes no further call, so that the program's other transactions do not expire. */
@@ -36,6 +36,7 @@ export class SyncStream implements UsedStream {
   readonly isLasting = true;
   readonly #stage: Stage;
   readonly #server: Server;
+  readonly #client: number;
   readonly #timeoutMs: number;
   readonly #session: SyncSession;
   readonly #runs: SyncRuns;
@@ -47,9 +48,10 @@ export class SyncStream implements UsedStream {
   constructor(stage: Stage, server: Server, client: number) {
     this.#stage = stage;
     this.#server = server;
+    this.#client = client;
     this.#timeoutMs = stage.isCalm ? TIMEOUTS.busyTimeoutMs : stage.dice.pick([250, 1000, 3000]);
-    this.#session = new SyncSession(server.sync.context, { isReadOnly: false, timeoutMs: this.#timeoutMs });
-    this.#runs = new SyncRuns(stage, client, this.#session.runner);
+    this.#session = server.sync.connect(this.#timeoutMs);
+    this.#runs = new SyncRuns(stage, this.#session.runner);
   }
 
   get freshAsOf(): number | undefined {
@@ -95,17 +97,14 @@ export class SyncStream implements UsedStream {
   }
 
   async #call<T>(work: () => Promise<T>): Promise<T> {
-    const { dice, world, reach } = this.#stage;
+    const { dice, world } = this.#stage;
     try {
       await this.#enterCallback();
       return await work();
     } catch (error) {
       if (error instanceof Failure) this.#endCallback();
       if (!(error instanceof SqlError)) throw error;
-      const { code, message } = error;
-      if (message.includes("cannot catch up with a majority")) reach("a synchronous call finds no majority");
-      const isOwn = code === "SQLITE_BUSY" && message.includes("another transaction of this process");
-      throw new Failure({ code: isOwn ? OWN_THREAD : code, message });
+      throw failureOf(this.#stage, error);
     } finally {
       this.#runs.discard();
       const isLong = world.time.now() > (this.#callback?.startedAt ?? 0) + CALLBACK_MS;
@@ -118,18 +117,19 @@ export class SyncStream implements UsedStream {
   }
 
   async #judged(query: BoundQuery): Promise<StoredValue[][]> {
-    const { dice, finalReads } = this.#stage;
+    const { dice, finalReads, history } = this.#stage;
     const session = this.#session;
     const endRead = session.isInTransaction ? null : finalReads.begin(this.#server.id);
-    const iterates = session.canOpenCursor && query.sql.includes("*/ SELECT") && dice.chance(0.3);
+    const iterates = query.sql.includes("*/ SELECT") && dice.chance(0.3);
     let hasMetFault = false;
     try {
-      return await (iterates ? this.#iterate(query) : this.#run(rowsOf(session, query, this.#isConfirmed)));
+      return await (iterates ? this.#iterate(query) : this.#run(rowsOf(session, query, !this.#isConfirmed)));
     } catch (error) {
       hasMetFault = !(error instanceof SqlError && isSqlError(error.code));
       throw error;
     } finally {
-      const last = this.#runs.report(hasMetFault || this.#isProvisional ? "provisional" : "final");
+      const standing = hasMetFault || this.#isProvisional ? "provisional" : "final";
+      const last = this.#runs.report(history.latestOf(this.#client), standing);
       if (last?.draft === null && !hasMetFault) endRead?.(last.base);
     }
   }
@@ -139,17 +139,28 @@ export class SyncStream implements UsedStream {
     const cursor = await this.#run(this.#openCursor(query));
     const rows: StoredValue[][] = [];
     for (;;) {
-      const next = cursor.next((prepared) => prepared.row(Number.POSITIVE_INFINITY));
+      const next = cursor.next();
       if (next.done) return rows;
       rows.push(next.value);
       if (rows.length > 1 || dice.chance(0.5)) continue;
+      if (this.#session.isInTransaction) {
+        await this.#runBesideCursor();
+        continue;
+      }
       await this.#pause(isCalm ? 30 : dice.pick([30, 300, 1500]));
       reach("a cursor stays open across callbacks");
     }
   }
 
+  /** Any statement but a query makes the cursor read ahead. These have no effect that native SQLite would miss. */
+  async #runBesideCursor(): Promise<void> {
+    for (const sql of ["SAVEPOINT beside", "RELEASE beside"])
+      await this.#run(rowsOf(this.#session, plainQuery(sql)));
+    this.#stage.reach("a cursor in a transaction reads ahead");
+  }
+
   /** A cursor keeps its pin to itself, so this sees which one it is given. */
-  *#openCursor(query: BoundQuery): Steps<Cursor> {
+  *#openCursor(query: BoundQuery): Steps<Cursor<StoredValue[]>> {
     const { pins } = this.#server.sync.context;
     const { reuse, acquire } = pins;
     const runs = this.#runs;
@@ -164,7 +175,7 @@ export class SyncStream implements UsedStream {
       return pin;
     };
     try {
-      return yield* this.#session.openCursor(query.sql, (prepared) => executionOf(query).bind(prepared));
+      return yield* openCursor(this.#session, query);
     } finally {
       Object.assign(pins, { reuse, acquire });
     }

@@ -47,7 +47,7 @@ export interface SyncStatement<Values extends unknown[] = unknown[], Row = unkno
   run(...values: Values): SyncRunResult;
   get(...values: Values): Row | undefined;
   all(...values: Values): Row[];
-  /** Within a transaction, or beside temporary tables, it reads all rows at once. */
+  /** It reads one row at a time, and does not see later writes. */
   iterate(...values: Values): IterableIterator<Row>;
   /** A row is the value of its first column. */
   pluck(isOn?: boolean): this;
@@ -69,6 +69,11 @@ export interface SyncTransaction<Work extends AnyFunction> {
   deferred(...values: ArgumentsOf<Work>): ReturnType<Work>;
   immediate(...values: ArgumentsOf<Work>): ReturnType<Work>;
   exclusive(...values: ArgumentsOf<Work>): ReturnType<Work>;
+  /**
+   * Runs the function later, once, and resolves when its transaction is committed. The event loop goes on meanwhile,
+   * and the calls that wait together share one commit. It rejects if a transaction is open.
+   */
+  async(...values: ArgumentsOf<Work>): Promise<ReturnType<Work>>;
 }
 
 /** The options of an SQL function of yours. */

@@ -45,14 +45,14 @@ export class Database implements SyncDatabase {
   readonly readonly: boolean;
   readonly memory: boolean;
 
-  constructor({ context, sleeper, dataDir }: SyncAccess, given: unknown) {
+  constructor({ context, callbacks, sleeper, dataDir }: SyncAccess, given: unknown) {
     const options = optionsOf(given ?? {});
     if ("readOnly" in options) throw new TypeError('Misspelled option "readOnly" should be "readonly"');
     const verbose = functionOption(options, "verbose");
     this.name = dataDir;
     this.readonly = booleanOption(options, "readonly");
     this.memory = dataDir === IN_MEMORY;
-    const session = new SyncSession(context, {
+    const session = new SyncSession(context, callbacks, {
       isReadOnly: this.readonly,
       timeoutMs: timeoutOf(options.timeout),
     });

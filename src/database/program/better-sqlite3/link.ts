@@ -84,14 +84,17 @@ export class Link {
     try {
       return work();
     } catch (error) {
-      throw error instanceof SqlError ? publicErrorOf(error) : error;
+      throw publicErrorOf(error);
     } finally {
       this.#isRunning = false;
     }
   }
 }
 
-function publicErrorOf({ code, rawCode, message }: SqlError): Error {
+/** Only an `SqlError` is changed. */
+export function publicErrorOf(error: unknown): unknown {
+  if (!(error instanceof SqlError)) return error;
+  const { code, rawCode, message } = error;
   if (code === "SQL_NO_STATEMENT") return new RangeError("The supplied SQL string contains no statements");
   if (code === "SQL_MANY_STATEMENTS")
     return new RangeError("The supplied SQL string contains more than one statement");

@@ -1,8 +1,13 @@
 // The class `Statement` of better-sqlite3. It keeps only its SQL, and so outlives the SQLite connection beneath (Y4).
 import type { StoredValue } from "../../../sql/queries/stored-value.js";
 import type { Prepared } from "../../engine/prepared.js";
-import { foreignKeysSetBy, isControl, isDeferredBegin, kindOf } from "../../engine/statement-kind.js";
-import type { SqlText } from "../sync/statement-runner.js";
+import {
+  foreignKeysSetBy,
+  isControl,
+  isDeferredBegin,
+  kindOf,
+  type SqlText,
+} from "../../engine/statement-kind.js";
 import type { SyncColumn, SyncDatabase, SyncRunResult, SyncStatement } from "./api.js";
 import type { Link } from "./link.js";
 import { RowIterator, type RowSource } from "./row-iterator.js";
@@ -79,7 +84,7 @@ export class Statement implements SyncStatement {
   iterate(...given: unknown[]): IterableIterator<unknown> {
     const link = this.#link;
     this.#checkMayRead();
-    const isLazy = this.readonly && this.#text.kind === "read" && link.session.canOpenCursor;
+    const isLazy = this.readonly && this.#text.kind === "read";
     const source = isLazy ? this.#openCursor(given) : this.#readAhead(given);
     this.#isBusy = true;
     link.iterators += 1;
@@ -155,9 +160,13 @@ export class Statement implements SyncStatement {
   #openCursor(given: readonly unknown[]): RowSource {
     const link = this.#link;
     const values = this.#begin(given);
-    const cursor = link.run(link.session.openCursor(this.source, (prepared) => prepared.bind(values)));
-    const take = (prepared: Prepared): unknown => rowOf(prepared, this.#form);
-    return { next: () => cursor.next(take), close: () => cursor.close() };
+    return link.run(
+      link.session.openCursor({
+        sql: this.source,
+        bind: (prepared) => prepared.bind(values),
+        rowOf: (prepared) => rowOf(prepared, this.#form),
+      }),
+    );
   }
 
   /** Returns the values of a call, after `verbose` has seen them. */

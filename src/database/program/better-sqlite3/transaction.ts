@@ -1,9 +1,11 @@
 // `transaction` of better-sqlite3. Its function cannot pause, and an error of its end reaches the caller, so unlike a
 // transaction that the program begins itself, it runs on top of the commits in flight.
-import { kindOf } from "../../engine/statement-kind.js";
-import { type SqlText, WITHOUT_ROWS } from "../sync/statement-runner.js";
+import { AsyncResource } from "node:async_hooks";
+import { types } from "node:util";
+import { type SqlText, sqlTextOf } from "../../engine/statement-kind.js";
+import { WITHOUT_ROWS } from "../sync/statement-runner.js";
 import type { SyncDatabase } from "./api.js";
-import type { Link } from "./link.js";
+import { type Link, publicErrorOf } from "./link.js";
 
 type Work = (...values: unknown[]) => unknown;
 
@@ -14,8 +16,7 @@ interface Bracket {
 }
 
 function bracketOf(begin: string, commit = "COMMIT", rollback = ["ROLLBACK"]): Bracket {
-  const textOf = (sql: string): SqlText => ({ sql, kind: kindOf(sql) });
-  return { begin: textOf(begin), commit: textOf(commit), rollback: rollback.map(textOf) };
+  return { begin: sqlTextOf(begin), commit: sqlTextOf(commit), rollback: rollback.map(sqlTextOf) };
 }
 
 const MODES = {
@@ -29,6 +30,9 @@ const NESTED = bracketOf("SAVEPOINT synod_nested", "RELEASE synod_nested", [
   "RELEASE synod_nested",
 ]);
 
+const ASYNC_WORK =
+  "Transaction function cannot return a promise: remove its async and await, since its statements are synchronous";
+
 export function transactionOf(database: SyncDatabase, link: Link, work: unknown): Work {
   if (typeof work !== "function") throw new TypeError("Expected first argument to be a function");
   link.checkFree();
@@ -41,12 +45,36 @@ export function transactionOf(database: SyncDatabase, link: Link, work: unknown)
         );
       },
     };
+  properties.async = {
+    value(this: unknown, ...values: unknown[]): Promise<unknown> {
+      // What follows its first `await` would run outside the transaction, and commit.
+      if (types.isAsyncFunction(work)) return Promise.reject(new TypeError(ASYNC_WORK));
+      return runLater(link, () => work.apply(this, values));
+    },
+  };
   for (const mode of Object.keys(MODES)) Object.defineProperties(properties[mode]!.value, properties);
   return properties.default!.value;
 }
 
+async function runLater(link: Link, work: () => unknown): Promise<unknown> {
+  link.checkFree();
+  if (link.session.isInTransaction)
+    throw new TypeError(
+      "async() cannot be called inside a transaction, whose end it would wait for: call the function itself, which makes a savepoint",
+    );
+  const caller = new AsyncResource("SynodTransaction");
+  try {
+    return await link.session.enqueue(
+      () => link.iterators > 0,
+      () => caller.runInAsyncScope(() => runWithin(link, MODES.immediate, work)),
+    );
+  } catch (error) {
+    throw publicErrorOf(error);
+  }
+}
+
 function runWithin(link: Link, { begin, commit, rollback }: Bracket, work: () => unknown): unknown {
-  const run = (text: SqlText): void => link.run(link.session.execute(text, WITHOUT_ROWS, false));
+  const run = (text: SqlText): void => link.run(link.session.execute(text, WITHOUT_ROWS, true));
   link.checkMayWrite();
   link.log(begin.sql);
   run(begin);

@@ -40,6 +40,10 @@ export class LocalConnection {
     return this.#opened === null || this.#opened.owner.isBroken ? null : this.#opened.connection;
   }
 
+  get lastCheckpoint(): Checkpoint {
+    return { values: this.values, hasTemporaryObjects: this.hasTemporaryObjects };
+  }
+
   get isInTransaction(): boolean {
     return this.connection?.handle.isAutocommit === false;
   }
@@ -109,6 +113,15 @@ export class LocalConnection {
     this.close();
     this.values = { ...before.values, pragmas: this.values.pragmas };
     this.hasTemporaryObjects = before.hasTemporaryObjects;
+  }
+
+  /**
+   * In place of `settle`, for a connection without temporary objects that goes on before the outcome is known. Cached
+   * rows are known by the id of their state, but a schema could pass for that of another.
+   */
+  leave(draft: Draft): void {
+    if (draft.tables === null || !this.connection?.isReusable) this.close();
+    else this.settle(draft, true, this.lastCheckpoint);
   }
 
   /** Rolls back an open transaction. The next `use` opens another connection. */

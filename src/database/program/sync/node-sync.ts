@@ -11,12 +11,14 @@ import { IN_MEMORY, type Setup } from "../../border/setup.js";
 import { NODE_HOST } from "../../tasks/node-host.js";
 import { readClock } from "../node-program.js";
 import type { ProgramSide } from "../program-side.js";
+import { CallbackQueue } from "./callback-queue.js";
 import { Sleeper, type TakeDelivery } from "./sleeper.js";
 import { SyncContext, type SyncHost } from "./sync-context.js";
 import { ask } from "./waits.js";
 
 export interface SyncAccess {
   readonly context: SyncContext;
+  readonly callbacks: CallbackQueue;
   readonly sleeper: Pick<Sleeper, "run">;
   readonly dataDir: string;
 }
@@ -77,7 +79,9 @@ function open(
     thread: THIS_THREAD,
     // From a microtask, the next tick comes after all other microtasks.
     afterCallback: (task) => queueMicrotask(() => nextTick(task)),
+    defer: queueMicrotask,
+    soon: (task) => replica.clock.soon(task),
     isDateFaked: () => readClock().fakedWallNow !== null,
   });
-  return { context, sleeper, dataDir };
+  return { context, callbacks: new CallbackQueue(context), sleeper, dataDir };
 }

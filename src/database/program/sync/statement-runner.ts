@@ -2,17 +2,12 @@
 
 import { orError, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Conditions, Connection, Execution } from "../../engine/connection.js";
-import type { StatementKind } from "../../engine/statement-kind.js";
+import type { SqlText } from "../../engine/statement-kind.js";
 import { Draft, type View } from "../../engine/views.js";
 import { timedOut } from "../../tasks/signals.js";
 import type { LocalConnection } from "./local-connection.js";
 import type { SyncContext } from "./sync-context.js";
 import type { WriteTurn } from "./write-turn.js";
-
-export interface SqlText {
-  readonly sql: string;
-  readonly kind: StatementKind;
-}
 
 export const WITHOUT_ROWS: Execution = {
   bind() {},

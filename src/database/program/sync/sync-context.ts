@@ -19,6 +19,10 @@ import { type PinHost, ReadPins } from "./read-pins.js";
 export interface SyncHost extends RunnerHost, PinHost {
   readonly options: Pick<SqlOptions, "statementTimeoutMs" | "idleTransactionMs">;
   isDateFaked(): boolean;
+  /** Runs `task` outside any synchronous call, as early as possible. */
+  readonly defer: (task: () => void) => void;
+  /** The same, but only after the event loop has had a turn. */
+  readonly soon: (task: () => void) => void;
 }
 
 export interface SyncEngine {

@@ -1,6 +1,6 @@
-// What a synchronous connection is, apart from its API: it gets each statement a pin or a turn, and commits.
-// Rule: once a transaction is lost behind the program's back, its statements fail until the program ends it too.
-// As in `lasting-connection.ts`, every COMMIT ends the transaction, which has the cluster's write lock.
+// What a synchronous connection is, apart from its API: it gets each statement a pin or a turn, and commits. Its
+// transactions follow `transaction-state.ts`.
+import { assert } from "../../../base/assert.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { afterPartOfScript, busy, lostCommit, SqlError } from "../../../sql/queries/sql-error.js";
 import { Code, sqliteError } from "../../engine/codes.js";
@@ -13,24 +13,36 @@ import {
   hasCommit,
   isControl,
   isDeferredBegin,
-  kindOf,
-  savepointIn,
+  type SqlText,
+  sqlTextOf,
 } from "../../engine/statement-kind.js";
 import { NEW_CONNECTION, withForeignKeys } from "../../engine/stream-values.js";
+import {
+  AUTOCOMMIT,
+  afterLoss,
+  afterRunning,
+  GIVEN_UP,
+  isOpen,
+  type RunOutcome,
+  type TransactionState,
+  withoutRunning,
+} from "../../engine/transaction-state.js";
 import type { UserFunction } from "../../engine/user-functions.js";
 import type { View } from "../../engine/views.js";
-import { Cursor } from "./cursor.js";
+import type { CallbackSession } from "./batch.js";
+import type { CallbackQueue } from "./callback-queue.js";
+import type { Cursor, CursorQuery } from "./cursor.js";
+import { Cursors } from "./cursors.js";
 import { type Checkpoint, LocalConnection } from "./local-connection.js";
 import type { Pin } from "./read-pins.js";
-import { type SqlText, StatementRunner, WITHOUT_ROWS } from "./statement-runner.js";
+import { StatementRunner, WITHOUT_ROWS } from "./statement-runner.js";
 import type { SyncContext } from "./sync-context.js";
-import type { Steps } from "./waits.js";
-import { WriteTurn } from "./write-turn.js";
+import type { BackgroundSteps, Steps } from "./waits.js";
+import { MIN_TIMEOUT_MS, type WriteTurn } from "./write-turn.js";
 
-/** Even a free lock takes a round trip, so a shorter timeout would fail calls that nothing is in the way of. */
-const MIN_TIMEOUT_MS = 250;
 const BEGIN: SqlText = { sql: "BEGIN", kind: "begin" };
 const ROLLBACK: SqlText = { sql: "ROLLBACK", kind: "rollback" };
+const QUERY: SqlText = { sql: "", kind: "read" };
 
 export interface SessionOptions {
   readonly isReadOnly: boolean;
@@ -44,82 +56,72 @@ interface Writing {
   readonly before: Checkpoint;
 }
 
-type Open = Writing | { readonly kind: "readOnly"; readonly view: View; readonly pin: Pin };
-
-/** It is `deferred` between a plain `BEGIN` and the first statement. */
-type Transaction =
-  | Open
-  | { readonly kind: "deferred"; readonly isConfirmed: boolean }
-  | { readonly kind: "failed"; readonly error: SqlError };
+/** What an open transaction runs on. In a `batch`, the turn is shared, and not this session's to end. */
+type Held =
+  | Writing
+  | { readonly kind: "batch"; readonly view: View; readonly turn: WriteTurn }
+  | { readonly kind: "readOnly"; readonly view: View; readonly pin: Pin };
 
 /** It takes one call at a time. */
-export class SyncSession {
+export class SyncSession implements CallbackSession {
   readonly #context: SyncContext;
+  readonly #callbacks: CallbackQueue;
   readonly #local: LocalConnection;
-  readonly #isReadOnly: boolean;
-  #transaction: Transaction | null = null;
-  /** The open transaction's savepoints, outermost first, with null for its BEGIN. */
-  #savepoints: (string | null)[] = [];
-  /** A COMMIT has failed. ORMs then send ROLLBACK, whose error would hide that of the COMMIT. */
-  #expectsRollback = false;
-  /** The last cursor has left this connection for the next. */
-  #spareForCursor: StatementRunner | null = null;
+  readonly #cursors: Cursors;
+  #state = AUTOCOMMIT;
+  /** It is null outside a transaction, in a lost one, and between a plain `BEGIN` and the first statement. */
+  #held: Held | null = null;
+  /** The open transaction is one of `transaction()`, and so may see commits in flight. */
+  #isProvisional = false;
+  /** It is set while a callback of `async` runs. */
+  #inBatch: { readonly turn: WriteTurn; hasBegun: boolean } | null = null;
   /** This counts the turns that have written something. */
   #commits = 0;
+  readonly isReadOnly: boolean;
   readonly runner: StatementRunner;
+  unsettled: BackgroundSteps | null = null;
 
-  constructor(context: SyncContext, { isReadOnly, timeoutMs }: SessionOptions) {
+  constructor(context: SyncContext, callbacks: CallbackQueue, { isReadOnly, timeoutMs }: SessionOptions) {
     this.#context = context;
-    this.#isReadOnly = isReadOnly;
+    this.#callbacks = callbacks;
+    this.isReadOnly = isReadOnly;
     this.#local = new LocalConnection(context, {
       ...NEW_CONNECTION,
       pragmas: timeoutMs === 0 ? {} : { busy_timeout: timeoutMs },
     });
     this.runner = new StatementRunner(context, this.#local);
+    this.#cursors = new Cursors(context, this.runner);
   }
 
   get isInTransaction(): boolean {
-    return this.#transaction !== null;
-  }
-
-  /** Otherwise a query needs this session's own SQLite connection, so all its rows are read at once. */
-  get canOpenCursor(): boolean {
-    return !this.#local.hasTemporaryObjects && this.#transaction === null;
+    return isOpen(this.#state);
   }
 
   /** As on a file, `PRAGMA busy_timeout` changes it. */
-  get #timeoutMs(): number {
+  get timeoutMs(): number {
     return Math.max(MIN_TIMEOUT_MS, this.#local.values.pragmas.busy_timeout ?? 0);
   }
 
   /**
-   * A statement outside a transaction may run several times, so `execution` must start over at each `bind`. Without
-   * `isConfirmed`, a transaction that begins here may see commits in flight, and its end fails if they get lost.
+   * A statement outside a transaction may run several times, so `execution` must start over at each `bind`.
+   * `isOfWrapper` marks those with which `transaction()` begins and ends. Its transaction may see commits in flight,
+   * and then fails at its end if they get lost.
    */
-  *execute(statement: SqlText, execution: Execution, isConfirmed = true): Steps<void> {
+  *execute(statement: SqlText, execution: Execution, isOfWrapper = false): Steps<void> {
     const { runner } = this;
-    const { pins } = this.#context;
     try {
       runner.changes = 0;
+      if (this.unsettled !== null) yield* this.unsettled.finish();
       this.#noticeLosses();
-      const transaction = this.#transaction;
-      if (transaction !== null) return yield* this.#continue(transaction, statement, execution);
-      if (statement.kind !== "read" && isControl(statement.kind))
-        return yield* this.#controlOutside(statement, isConfirmed);
-      // A migrator that has lost the majority must still be able to turn them on again.
-      const hasForeignKeys = statement.kind === "pragma" ? foreignKeysSetBy(statement.sql) : null;
-      if (hasForeignKeys !== null)
-        return this.#local.setValues(withForeignKeys(this.#local.values, hasForeignKeys));
-      this.#checkUsable();
-      // A write to a temporary table needs no lock.
-      if (statement.kind !== "write" || this.#local.hasTemporaryObjects || this.#isReadOnly) {
-        const pin = pins.reuse() ?? (yield* pins.acquire(this.#timeoutMs));
-        const error = runner.run(pin.view, statement, execution);
-        pins.release(pin);
-        if (error === null) return;
-        if (!runner.needsLock || this.#isReadOnly) throw error;
+      if (this.#inBatch !== null && !isOfWrapper && endsTransaction(statement.kind))
+        throw sqliteError(Code.ERROR, "a callback of async() cannot end its transaction: return, or throw");
+      if (this.#cursors.areOnConnection && !this.#mayRunBesideCursors(statement)) this.#cursors.readAhead();
+      if (!this.isInTransaction) {
+        if (statement.kind === "read" || !isControl(statement.kind))
+          return yield* this.#runAlone(statement, execution);
+        this.#isProvisional = isOfWrapper;
       }
-      yield* this.#writeAlone(statement, execution);
+      yield* this.#step(statement, (view) => runner.run(view, statement, execution));
     } catch (error) {
       throw runner.causeOf(error);
     }
@@ -133,11 +135,11 @@ export class SyncSession {
     try {
       for (const sql of statementsOf(script)) {
         onStatement(sql);
-        yield* this.execute({ sql, kind: kindOf(sql) }, WITHOUT_ROWS);
+        yield* this.execute(sqlTextOf(sql), WITHOUT_ROWS);
         done += 1;
       }
     } catch (error) {
-      if (!wasInTransaction && this.isInTransaction && hasCommit(script, done)) this.#giveUp();
+      if (!wasInTransaction && this.isInTransaction && hasCommit(script, done)) this.#enter(GIVEN_UP);
       throw error instanceof SqlError && this.#commits > commits ? afterPartOfScript(error) : error;
     }
   }
@@ -152,64 +154,79 @@ export class SyncSession {
   /** Only while no cursor is open. */
   *define(defined: UserFunction): Steps<void> {
     yield* this.#withSchema(() => this.#local.define(defined));
-    this.#keepForCursor(null);
+    this.#cursors.forgetSpare();
   }
 
-  /** For a query that writes nothing, if `canOpenCursor`. */
-  *openCursor(sql: string, bind: Execution["bind"]): Steps<Cursor> {
-    const context = this.#context;
-    const { values, functions } = this.#local;
-    const pin = context.pins.reuse() ?? (yield* context.pins.acquire(this.#timeoutMs));
-    const runner =
-      this.#spareForCursor ??
-      new StatementRunner(context, new LocalConnection(context, values, functions.list));
-    this.#spareForCursor = null;
-    runner.local.setValues(values);
-    const cursor = new Cursor(context, runner, pin, sql, () => this.#keepForCursor(runner));
-    cursor.open(bind);
-    return cursor;
+  /** For a query that writes nothing. */
+  *openCursor<Row>(query: CursorQuery<Row>): Steps<Cursor<Row>> {
+    if (this.unsettled !== null) yield* this.unsettled.finish();
+    this.#noticeLosses();
+    if (!this.isInTransaction) return this.#cursors.openOnPin(yield* this.#pin(), query);
+    yield* this.#step(QUERY, () => null);
+    return this.#cursors.openInTransaction(this.#held!.view, query, () => this.#noticeLosses());
   }
 
-  /** Rolls back an open transaction. */
+  runInBatch<T>(turn: WriteTurn, work: () => T): T {
+    assert(!this.isInTransaction && this.unsettled === null, "a callback waits for its connection");
+    this.#inBatch = { turn, hasBegun: false };
+    try {
+      return work();
+    } finally {
+      this.#enter(AUTOCOMMIT);
+      this.#inBatch = null;
+    }
+  }
+
+  /** The connection's part of `async`. See `CallbackQueue.add`. */
+  enqueue<T>(hasIterator: () => boolean, work: () => T): Promise<T> {
+    return this.#callbacks.add(this, hasIterator, work);
+  }
+
+  /** Rolls back an open transaction. A callback of `async` that has not begun never does. */
   close(): void {
+    this.#callbacks.rejectWaiting(
+      new SqlError("CLOSED", "the connection was closed before the callback of async() ran: await it first"),
+      this,
+    );
     this.#local.close();
-    this.#abort(null);
-    this.#keepForCursor(null);
+    this.#enter(AUTOCOMMIT);
+    this.#cursors.forgetSpare();
   }
 
-  #keepForCursor(runner: StatementRunner | null): void {
-    this.#spareForCursor?.local.close();
-    this.#spareForCursor = runner;
+  /** A cursor must see no later write, and outside a transaction each statement has a view of its own. */
+  #mayRunBesideCursors({ sql, kind }: SqlText): boolean {
+    return this.#held !== null && kind === "read" && this.#local.connection?.cached(sql)?.isReadOnly === true;
   }
 
   *#withSchema<T>(work: (connection: Connection) => T): Steps<T> {
-    const { pins } = this.#context;
     let pin: Pin | undefined;
     try {
+      if (this.unsettled !== null) yield* this.unsettled.finish();
       this.#noticeLosses();
-      const transaction = this.#transaction;
-      if (transaction?.kind === "failed") throw transaction.error;
-      this.#checkUsable();
-      if (transaction !== null && "view" in transaction) return this.runner.use(transaction.view, work);
-      pin = pins.reuse() ?? (yield* pins.acquire(this.#timeoutMs));
+      if (this.#state.loss !== null) yield* this.#step(QUERY, () => null);
+      if (this.#held !== null) return this.runner.use(this.#held.view, work);
+      this.#cursors.readAhead();
+      pin = yield* this.#pin();
       return this.runner.use(pin.view, work);
     } catch (error) {
       throw this.runner.causeOf(error);
     } finally {
-      if (pin !== undefined) pins.release(pin);
+      if (pin !== undefined) this.#context.pins.release(pin);
     }
   }
 
   /** Fails the open transaction if it cannot go on. */
   #noticeLosses(): void {
-    const transaction = this.#transaction;
-    if (transaction === null || !("view" in transaction)) return;
+    const held = this.#held;
+    if (held === null) return;
     const { replica } = this.#context;
-    if (!replica.takesCalls) this.#abort(sqlErrorOf(replica.closedError()));
-    else if (transaction.kind === "writing" && transaction.turn.revocation !== null)
-      this.#abort(transaction.turn.revocation);
+    let error = held.kind === "readOnly" ? null : held.turn.revocation;
+    if (!replica.takesCalls) error = sqlErrorOf(replica.closedError());
     else if (!this.#local.isInTransaction)
-      this.#abort(busy("SQLite failed, and the transaction was rolled back: run it again"));
+      error ??= busy("SQLite failed, and the transaction was rolled back: run it again");
+    // After a stack overflow, SQLite may be in a transaction of which the state knows nothing.
+    if (error !== null || !this.isInTransaction)
+      this.#enter(error ? afterLoss(this.#state, error) : AUTOCOMMIT);
   }
 
   /** The loss of temporary tables is reported once, and then the connection goes on without them. */
@@ -217,6 +234,11 @@ export class SyncSession {
     const { replica } = this.#context;
     const local = this.#local;
     if (!replica.takesCalls) throw sqlErrorOf(replica.closedError());
+    if (this.#inBatch?.hasBegun)
+      throw sqliteError(
+        Code.ABORT,
+        "an earlier statement has rolled back this callback's transaction: let it throw",
+      );
     if (!local.hasTemporaryObjects || local.connection !== null) return;
     local.hasTemporaryObjects = false;
     throw sqliteError(
@@ -225,14 +247,35 @@ export class SyncSession {
     );
   }
 
+  /** `release` it. */
+  *#pin(): Steps<Pin> {
+    const { pins } = this.#context;
+    this.#checkUsable();
+    return pins.reuse() ?? (yield* pins.acquire(this.timeoutMs));
+  }
+
+  *#runAlone(statement: SqlText, execution: Execution): Steps<void> {
+    const { runner } = this;
+    // A migrator that has lost the majority must still be able to turn them on again.
+    const hasForeignKeys = statement.kind === "pragma" ? foreignKeysSetBy(statement.sql) : null;
+    if (hasForeignKeys !== null)
+      return this.#local.setValues(withForeignKeys(this.#local.values, hasForeignKeys));
+    // A write to a temporary table needs no lock.
+    if (statement.kind !== "write" || this.#local.hasTemporaryObjects || this.isReadOnly) {
+      const pin = yield* this.#pin();
+      const error = runner.run(pin.view, statement, execution);
+      this.#context.pins.release(pin);
+      if (error === null) return;
+      if (!runner.needsLock || this.isReadOnly) throw error;
+    }
+    yield* this.#writeAlone(statement, execution);
+  }
+
   *#writeAlone(statement: SqlText, execution: Execution): Steps<void> {
     const { clock } = this.#context.replica;
-    const deadline = clock.now() + this.#timeoutMs;
+    const deadline = clock.now() + this.timeoutMs;
     do {
-      const writing = yield* this.#takeTurn(
-        false,
-        Math.max(MIN_TIMEOUT_MS, Math.ceil(deadline - clock.now())),
-      );
+      const writing = yield* this.#takeTurn(false, deadline - clock.now());
       const error = this.runner.run(writing.view, statement, execution);
       if (!(yield* this.#commit(writing, error))) continue;
       if (error !== null) throw error;
@@ -241,118 +284,68 @@ export class SyncSession {
     throw lostCommit();
   }
 
-  *#controlOutside(statement: SqlText, isConfirmed: boolean): Steps<void> {
-    const { kind, sql } = statement;
-    const isExpected = kind === "rollback" && this.#expectsRollback;
-    this.#expectsRollback = false;
-    if (isExpected) return;
-    if (endsTransaction(kind)) throw sqliteError(Code.ERROR, `cannot ${kind} - no transaction is active`);
-    if (kind === "release" || kind === "rollbackTo")
-      throw sqliteError(Code.ERROR, `no such savepoint: ${savepointIn(sql)}`);
-    this.#savepoints = [kind === "savepoint" ? savepointIn(sql).toLowerCase() : null];
-    if (isDeferredBegin(sql)) this.#transaction = { kind: "deferred", isConfirmed };
-    else yield* this.#begin(statement, isConfirmed);
-  }
-
-  /** Even a read takes the turn: if that waited until the first write, what was read could be stale. */
-  *#begin(statement: SqlText, isConfirmed: boolean): Steps<Open> {
-    const { pins } = this.#context;
-    const asksToRead = statement.kind === "beginReadOnly";
-    this.#checkUsable();
-    const pin =
-      asksToRead || this.#isReadOnly ? (pins.reuse() ?? (yield* pins.acquire(this.#timeoutMs))) : null;
-    const open: Open =
-      pin === null ? yield* this.#takeTurn(isConfirmed) : { kind: "readOnly", pin, view: pin.view };
-    const error = this.runner.run(
-      open.view,
-      statement.kind === "savepoint" ? statement : BEGIN,
-      WITHOUT_ROWS,
-    );
-    if (error !== null) {
-      this.#giveBack(open);
-      throw error;
-    }
-    this.#transaction = open;
-    return open;
-  }
-
-  *#continue(transaction: Transaction, statement: SqlText, execution: Execution): Steps<void> {
-    const { kind } = statement;
-    if (transaction.kind === "failed") return this.#continueFailed(transaction.error, statement);
-    if (kind === "begin" || kind === "beginReadOnly")
-      throw sqliteError(Code.ERROR, "cannot start a transaction within a transaction");
-    if (transaction.kind === "deferred" && endsTransaction(kind)) {
-      this.#transaction = null;
-      return;
-    }
-    const open =
-      transaction.kind === "deferred" ? yield* this.#beginDeferred(transaction.isConfirmed) : transaction;
-    const error = this.runner.run(open.view, statement, execution);
-    if (!this.#local.isInTransaction) yield* this.#end(open, statement, error);
-    else if (error !== null && this.#isCommit(statement)) this.#giveUp();
-    else if (error === null) this.#followSavepoint(statement);
+  /** For a statement in a transaction, or one that controls it. */
+  *#step(statement: SqlText, run: (view: View) => SqlError | null): Steps<void> {
+    const before = this.#state;
+    const traits = { isSynchronous: true, isProvisional: this.#isProvisional };
+    const { state, error } =
+      withoutRunning(before, statement, traits) ??
+      afterRunning(before, statement, yield* this.#runInTransaction(statement, run), traits);
+    this.#enter(state);
     if (error !== null) throw error;
   }
 
-  *#beginDeferred(isConfirmed: boolean): Steps<Open> {
+  *#runInTransaction(statement: SqlText, run: (view: View) => SqlError | null): Steps<RunOutcome> {
+    const { sql, kind } = statement;
+    const begins = !this.isInTransaction;
+    if (begins && this.#inBatch === null && isDeferredBegin(sql)) return { error: null, transaction: "open" };
+    if (this.#held === null && endsTransaction(kind)) return { error: null, transaction: "none" };
     try {
-      return yield* this.#begin(BEGIN, isConfirmed);
-    } catch (error) {
-      // Otherwise a program that skips failing rows would commit the others.
-      this.#abort(sqlErrorOf(error));
-      throw error;
+      const held = this.#held ?? (yield* this.#begin(begins ? statement : BEGIN));
+      const error = begins ? null : run(held.view);
+      // Rule 8 holds for a deferred foreign key too, so this ends as a ROLLBACK does.
+      if (kind === "commit" && this.#local.isInTransaction)
+        this.runner.run(held.view, ROLLBACK, WITHOUT_ROWS);
+      if (this.#local.isInTransaction) return { error, transaction: "open" };
+      // A constraint ends a transaction only if the SQL has asked for that, as with OR ROLLBACK.
+      if (error !== null && error.code !== "SQLITE_CONSTRAINT" && !endsTransaction(kind)) throw error;
+      this.#held = null;
+      // If the stack overflows from here on, a second COMMIT must not succeed.
+      this.#state = GIVEN_UP;
+      if (held.kind !== "writing") this.#giveBack(held);
+      else if (!(yield* this.#commit(held, error))) throw lostCommit();
+      return { error, transaction: "none" };
+    } catch (thrown) {
+      return { error: sqlErrorOf(thrown), transaction: "lost" };
     }
   }
 
-  /** ORMs count on savepoints and on ROLLBACK to succeed. */
-  #continueFailed(error: SqlError, statement: SqlText): void {
-    const { kind } = statement;
-    const isCommit = this.#isCommit(statement);
-    if (isCommit || kind === "rollback") this.#transaction = null;
-    this.#expectsRollback = isCommit;
-    if (isCommit || (kind !== "rollback" && !this.#followSavepoint(statement))) throw error;
-  }
-
-  #isCommit({ kind, sql }: SqlText): boolean {
-    return (
-      kind === "commit" ||
-      (kind === "release" && this.#savepoints.lastIndexOf(savepointIn(sql).toLowerCase()) === 0)
+  /** Even a read takes the turn: if that waited until the first write, what was read could be stale. */
+  *#begin(statement: SqlText): Steps<Held> {
+    const inBatch = this.#inBatch;
+    if (inBatch !== null) {
+      this.#checkUsable();
+      inBatch.hasBegun = true;
+      this.runner.turn = inBatch.turn;
+      this.#held = { kind: "batch", view: inBatch.turn.draft, turn: inBatch.turn };
+    } else if (statement.kind === "beginReadOnly" || this.isReadOnly) {
+      const pin = yield* this.#pin();
+      this.#held = { kind: "readOnly", view: pin.view, pin };
+    } else this.#held = yield* this.#takeTurn(!this.#isProvisional, this.timeoutMs);
+    const error = this.runner.run(
+      this.#held.view,
+      statement.kind === "savepoint" ? statement : BEGIN,
+      WITHOUT_ROWS,
     );
+    if (error !== null) throw error;
+    return this.#held;
   }
 
-  /** Returns whether the statement makes a savepoint, or names one that is open. */
-  #followSavepoint({ kind, sql }: SqlText): boolean {
-    const savepoints = this.#savepoints;
-    if (kind !== "savepoint" && kind !== "release" && kind !== "rollbackTo") return false;
-    const name = savepointIn(sql).toLowerCase();
-    const level = savepoints.lastIndexOf(name);
-    if (kind === "savepoint") savepoints.push(name);
-    else if (level >= 0) savepoints.length = kind === "release" ? level : level + 1;
-    return kind === "savepoint" || level >= 0;
-  }
-
-  /** SQLite has ended the transaction with this statement. */
-  *#end(open: Open, { kind }: SqlText, error: SqlError | null): Steps<void> {
-    // A constraint ends a transaction only if the SQL has asked for that, as with OR ROLLBACK.
-    const isSurprise = error !== null && error.code !== "SQLITE_CONSTRAINT" && !endsTransaction(kind);
-    if (isSurprise) return this.#abort(error);
-    this.#transaction = null;
-    this.#expectsRollback = error !== null && kind === "commit";
-    try {
-      if (open.kind === "readOnly") this.#giveBack(open);
-      else if (!(yield* this.#commit(open, error))) throw lostCommit();
-    } catch (failure) {
-      if (isControl(kind)) this.#expectsRollback = true;
-      else this.#abort(sqlErrorOf(failure));
-      throw failure;
-    }
-  }
-
-  *#takeTurn(isConfirmed: boolean, timeoutMs = this.#timeoutMs): Steps<Writing> {
-    const turn = yield* WriteTurn.take(this.#context, timeoutMs, isConfirmed);
+  *#takeTurn(isConfirmed: boolean, timeoutMs: number): Steps<Writing> {
+    this.#checkUsable();
+    const turn = yield* this.#callbacks.overtake(timeoutMs, isConfirmed);
     this.runner.turn = turn;
-    const { values, hasTemporaryObjects } = this.#local;
-    return { kind: "writing", view: turn.draft, turn, before: { values, hasTemporaryObjects } };
+    return { kind: "writing", view: turn.draft, turn, before: this.#local.lastCheckpoint };
   }
 
   /** Also after an `error`, because a statement may fail and still commit. Returns false if the commit got lost. */
@@ -372,24 +365,22 @@ export class SyncSession {
     }
   }
 
-  /** Ends the transaction without a commit. With an `error`, statements get that until the program ends it too. */
-  #abort(error: SqlError | null): void {
-    const transaction = this.#transaction;
-    this.#transaction = error === null ? null : { kind: "failed", error };
-    if (transaction === null || !("view" in transaction)) return;
+  /** Makes SQLite agree with the state: unless that has a transaction which can go on, this rolls back. */
+  #enter(state: TransactionState): void {
+    const held = this.#held;
+    this.#state = state;
+    if (held === null || (isOpen(state) && state.loss === null)) return;
+    this.#cursors.breakOff(state.loss?.error ?? sqliteError(Code.ABORT, "the transaction has ended"));
     // Unlike closing the connection, this keeps the temporary tables.
-    if (this.#local.isInTransaction && this.runner.run(transaction.view, ROLLBACK, WITHOUT_ROWS) !== null)
+    if (this.#local.isInTransaction && this.runner.run(held.view, ROLLBACK, WITHOUT_ROWS) !== null)
       this.#local.close();
-    this.#giveBack(transaction);
+    this.#giveBack(held);
+    // Only now, so that the next call repeats this if the stack has overflowed in it.
+    this.#held = null;
   }
 
-  #giveUp(): void {
-    this.#abort(null);
-    this.#expectsRollback = true;
-  }
-
-  #giveBack(open: Open): void {
-    if (open.kind === "writing") open.turn.end();
-    else this.#context.pins.release(open.pin);
+  #giveBack(held: Held): void {
+    if (held.kind === "writing") held.turn.end();
+    if (held.kind === "readOnly") this.#context.pins.release(held.pin);
   }
 }

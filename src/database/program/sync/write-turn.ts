@@ -1,14 +1,17 @@
 // A writer's turn in the program's thread: a draft on top of what the replica has granted, and its commit.
+import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { idleForTooLong, type SqlError } from "../../../sql/queries/sql-error.js";
 import { stateAfter } from "../../blocks/changes/links.js";
 import { Overlay } from "../../blocks/changes/overlay.js";
-import type { GrantedTurn } from "../../border/sync-calls.js";
-import { errorOfFile } from "../../engine/handle.js";
+import type { GrantedTurn, TurnRequest } from "../../border/sync-calls.js";
+import { usingFiles } from "../../engine/handle.js";
 import { Draft } from "../../engine/views.js";
 import { killedByOperator } from "../../tasks/signals.js";
 import type { SyncContext } from "./sync-context.js";
 import { ask, type Steps } from "./waits.js";
 
+/** Even a free lock takes a round trip, so a shorter timeout would fail calls that nothing is in the way of. */
+export const MIN_TIMEOUT_MS = 250;
 /** A turn names its statement at most this often, so that a short one sends no further message. */
 const NOTE_INTERVAL_MS = 200;
 
@@ -22,22 +25,28 @@ export class WriteTurn {
   /** When it has begun, or last named its statement. */
   #notedAt: number | undefined;
   readonly draft: Draft;
+  /** Its commit is so large that the replica will ask for further pieces. */
+  isInPieces = false;
 
-  /** The arguments are those of `TurnRequest`. `end` the result. */
-  static *take(context: SyncContext, timeoutMs: number, isConfirmed: boolean): Steps<WriteTurn> {
+  /** `end` the result. The steps `meanwhile` run once the request has its place among the writers. */
+  static *take(
+    context: SyncContext,
+    wish: Omit<TurnRequest, "needsLatestTime">,
+    meanwhile?: Steps<void>,
+  ): Steps<WriteTurn> {
     const { replica, needsLatestTime } = context;
     const id = replica.remote.newId();
+    const timeoutMs = Math.max(MIN_TIMEOUT_MS, Math.ceil(wish.timeoutMs));
+    let turn: WriteTurn | undefined;
     context.pins.drop();
     try {
-      return new WriteTurn(
-        context,
-        id,
-        isConfirmed,
-        yield* ask(replica, "takeTurn", id, { timeoutMs, isConfirmed, needsLatestTime }),
-      );
-    } catch (error) {
-      replica.port.tell("release", id);
-      throw error;
+      const answer = ask(replica, "takeTurn", id, { ...wish, timeoutMs, needsLatestTime });
+      if (meanwhile !== undefined) yield* meanwhile;
+      turn = new WriteTurn(context, id, wish.isConfirmed, yield* answer);
+      return turn;
+    } finally {
+      // It has failed, or was withdrawn.
+      if (turn === undefined) replica.port.tell("release", id);
     }
   }
 
@@ -77,37 +86,38 @@ export class WriteTurn {
   *commit(): Steps<boolean> {
     const { replica, pins } = this.#context;
     const { overlay } = this.draft;
-    const changes = fromFiles(() => overlay.seal());
+    const changes = this.#readingBase(() => overlay.seal());
     if (changes === null && this.#isConfirmed) return true;
+    this.isInPieces = changes?.first.isLast === false;
     const tables = this.draft.tables && [...this.draft.tables];
     pins.noteUse();
     let step = yield* ask(replica, "commit", this.#id, { changes, tables, isSettled: tables !== null });
-    while (step === "needsPiece")
-      step = yield* ask(
-        replica,
-        "commitPiece",
-        this.#id,
-        fromFiles(() => overlay.nextPiece()),
-      );
+    while (step === "needsPiece") {
+      const piece = this.#readingBase(() => overlay.nextPiece());
+      step = yield* ask(replica, "commitPiece", this.#id, piece);
+    }
     this.#isOver = true;
     return step === "applied";
   }
 
+  /** The base stays pinned only while the replica keeps this turn. */
+  #readingBase<T>(read: () => T): T {
+    const { replica } = this.#context;
+    if (!replica.takesCalls) throw sqlErrorOf(replica.closedError());
+    const { revocation } = this;
+    if (revocation !== null) throw revocation;
+    return usingFiles(read);
+  }
+
   end(): void {
     const { port } = this.#context.replica;
+    // Rule 9: the commit may have been given up, unknown to the published state. So the next read has to ask.
+    this.#context.pins.drop();
     this.draft.overlay.close();
     if (this.#isOver) return;
-    this.#isOver = true;
     port.tell("release", this.#id);
     // All other writers wait, and the present callback may go on for long.
     port.flush();
-  }
-}
-
-function fromFiles<T>(read: () => T): T {
-  try {
-    return read();
-  } catch (thrown) {
-    throw errorOfFile(thrown);
+    this.#isOver = true;
   }
 }

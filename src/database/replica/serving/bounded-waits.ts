@@ -14,6 +14,8 @@ export class BoundedWaits {
   readonly #context: Context;
   /** It runs from a failure until this replica has caught up again. */
   #probe: Promise<void> | null = null;
+  /** The probe has had its time. Until then calls go on, since the failure of `async` has not stopped the program. */
+  #isMajorityGone = false;
 
   constructor(context: Context) {
     this.#context = context;
@@ -49,15 +51,18 @@ export class BoundedWaits {
   }
 
   failWithoutMajority(): void {
-    if (this.#probe !== null) throw this.#noMajority();
+    if (this.#isMajorityGone) throw this.#noMajority();
   }
 
   /** Call this after a failure that a lack of the majority would explain, before the program learns of it. */
   async checkMajority(): Promise<void> {
     this.#probe ??= this.#untilCaughtUp().finally(() => {
       this.#probe = null;
+      this.#isMajorityGone = false;
     });
-    await inTime(this.#context.replica.clock, PROBE_MS, this.#probe);
+    const probe = this.#probe;
+    await inTime(this.#context.replica.clock, PROBE_MS, probe);
+    if (this.#probe === probe) this.#isMajorityGone = true;
   }
 
   async #untilCaughtUp(): Promise<void> {

@@ -105,6 +105,8 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
   const calls: ReplicaCalls = {
     ...control.calls,
     ...sync.calls,
+    commit: (id, sealed) => running.add(sync.calls.commit(id, sealed)),
+    commitPiece: (id, piece) => running.add(sync.calls.commitPiece(id, piece)),
     connect: (id, values) => void connections.set(id, new ServedConnection(sessions.connect(values))),
     use: (id, call) => running.add(served(id).use(call)),
     noteReadBehind(id) {

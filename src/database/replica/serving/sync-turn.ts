@@ -6,9 +6,11 @@ import type { KillOutcome } from "../../../library/for-products/admin.js";
 import { isBusy } from "../../../library/for-products/errors.js";
 import { CallSignal } from "../../../library/for-products/threads.js";
 import { busy, clientHasGone, idleForTooLong } from "../../../sql/queries/sql-error.js";
+import { Overtaken } from "../../../sql/writers/write-gate.js";
 import type { Piece } from "../../blocks/changes/overlay.js";
 import type { SharedState } from "../../border/shared-state.js";
 import type { CommitStep, Sealed, TurnRequest } from "../../border/sync-calls.js";
+import { Code, sqliteError } from "../../engine/codes.js";
 import { killedByOperator } from "../../tasks/signals.js";
 import { Attempt, Skipped } from "../sessions/attempt.js";
 import type { Killable } from "../sessions/open-work.js";
@@ -52,6 +54,11 @@ export class SyncTurn implements Killable {
     this.#askedAt = parts.sessions.context.replica.clock.now();
   }
 
+  /** As a `Client` of the writers. */
+  get needsProgram(): boolean {
+    return !this.#request.blocksProgram;
+  }
+
   /** As a `TurnHolder`. */
   get waitsForProgram(): boolean {
     return this.#attempt !== null && this.#committing === null;
@@ -62,7 +69,9 @@ export class SyncTurn implements Killable {
     const { sessions, waits } = this.#parts;
     sessions.context.openWork.add(this, this.#askedAt);
     try {
-      await waits.within(this.#request.timeoutMs, () => this.#unlessOwnThreadHolds(this.#takeTurn()));
+      await waits.within(this.#request.timeoutMs, () =>
+        this.needsProgram ? this.#takeTurn() : this.#unlessOwnThreadHolds(this.#takeTurn()),
+      );
       if (this.isGone) throw clientHasGone();
     } catch (error) {
       throw this.#isKilled ? killedByOperator() : error;
@@ -82,6 +91,8 @@ export class SyncTurn implements Killable {
 
   commitPiece(piece: Piece): Promise<CommitStep> {
     assert(this.#awaitedPiece !== null, "the program sends a piece only when it is asked for one");
+    if (this.isGone) throw idleForTooLong(this.#parts.sessions.context.timeouts.idleTransactionMs);
+    this.#stopIdleChecks();
     this.#awaitedPiece.resolve(piece);
     return this.#nextStep();
   }
@@ -125,7 +136,7 @@ export class SyncTurn implements Killable {
     const since = clock.now();
     if (this.isGone) throw clientHasGone();
     // Y3: the lock may outlast its leader, and the wait for another can be given up only before the commit.
-    this.#endTurn = await writers.turnAhead(this, isConfirmed || context.replica.leader === 0);
+    this.#endTurn = await writers.turnOfProgram(this, isConfirmed || context.replica.leader === 0);
     context.turnHolder = this;
     if (this.isGone) return this.#leave();
     context.observations.noteLockWait(clock.now() - since);
@@ -149,6 +160,7 @@ export class SyncTurn implements Killable {
     const { sessions, shared } = this.#parts;
     const { context } = sessions;
     let { turnActivity } = shared;
+    this.#stopIdleChecks();
     let idleChecks = 0;
     const stopAlarm = context.exclusiveWork === null ? null : context.watchMigration();
     const stopChecks = every(context.replica.clock, context.timeouts.idleTransactionMs / IDLE_CHECKS, () => {
@@ -176,6 +188,8 @@ export class SyncTurn implements Killable {
     return new Promise((resolve, reject) => {
       if (this.isGone) throw clientHasGone();
       this.#awaitedPiece = { resolve, reject };
+      // The pieces of `async` come from the event loop, which may hang (B4).
+      this.#watchIdleness();
       this.#answer("needsPiece");
     });
   }
@@ -207,6 +221,8 @@ export class SyncTurn implements Killable {
       this.#end();
       if (isBusy(error) || (error instanceof Skipped && signal.aborted)) await waits.checkMajority();
       if (error instanceof Skipped) return "skipped";
+      // A synchronous loop that retried would keep the exclusive work from ending.
+      if (error instanceof Overtaken && !this.needsProgram) throw sqliteError(Code.ABORT, error.message);
       throw error;
     } finally {
       this.#hasOutcome = true;

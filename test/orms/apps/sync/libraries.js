@@ -34,6 +34,8 @@ export const drizzle = {
       .map(({ number }) => number),
 };
 
+export const drizzleAsync = { add: drizzleDb.$client.transaction(drizzle.add).async, has: drizzle.has };
+
 export const kysely = {
   add: (name, meanwhile = otherRequests) =>
     kyselyDb.transaction().execute(async (transaction) => {
