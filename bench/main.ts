@@ -85,7 +85,7 @@ npm run bench -- replace [options]
 
 npm run bench -- sqlite [options]
   named commands and the database, beside SQLite alone and PostgreSQL; needs node:sqlite, PostgreSQL, Go and Linux
-  --part PART     only commands, application, database, sync, large, archive or postgresql
+  --part PART     only commands, application, database, sync, large, archive, postgresql or async
   --seconds N     length of each measurement; default 3
   --megabytes N   the size for large; default 1000. With it, commands measures a backup and catching up
 

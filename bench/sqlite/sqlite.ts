@@ -18,7 +18,7 @@ import type { Measured, Requests } from "./member.js";
 import { anyOf, INSERT, ITEM, READ, SCHEMA } from "./shop.js";
 import { benchSync } from "./sync.js";
 import { benchBusyApplication } from "./zones/busy.js";
-import { benchZones } from "./zones/zones.js";
+import { benchSharedRounds, benchZones } from "./zones/zones.js";
 
 const COUNTS = [1, 100, 1000];
 const RUNS = 3;
@@ -52,6 +52,7 @@ export async function benchSqlite(args: string[]): Promise<number> {
     large: () => benchLargeDatabase(megabytes ?? 1000),
     archive: () => benchArchive(ms),
     postgresql: () => benchZones(ms),
+    async: () => benchSharedRounds(ms),
   };
   if (part !== undefined && !Object.hasOwn(parts, part)) {
     console.error(`Error: --part must be one of ${Object.keys(parts).join(", ")}, not ${part}`);

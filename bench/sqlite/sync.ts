@@ -14,6 +14,8 @@ type Replicas = MemberProcesses<Requests>;
 const ROUNDS = 5;
 /** Replicas go on working after a commit, which must not slow the file down. */
 const SETTLE_MS = 200;
+/** A commit runs hundreds of functions once each, so the compilers need thousands of commits. */
+const COMMIT_WARM_UP_MS = 10_000;
 const ROWS: readonly (readonly [name: string, work: Work])[] = [
   ["100,000 inserts in one transaction", "fill"],
   ["a point read, in a loop", "read"],
@@ -49,6 +51,7 @@ async function compare(replicas: Replicas, id: number, work: Work, ms: number): 
     await sleep(SETTLE_MS);
     return { synod, file: await replicas.ask(id, "measure", "file", work, ms / ROUNDS) };
   };
+  if (work === "commit") await replicas.ask(id, "measure", "synod", work, COMMIT_WARM_UP_MS);
   await round(); // Warms up the compilers.
   const rounds = [];
   while (rounds.length < ROUNDS) rounds.push(await round());

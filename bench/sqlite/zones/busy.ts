@@ -11,10 +11,16 @@ import type { Traffic } from "./application.js";
 import { FROM_AFAR } from "./places.js";
 import { startPostgres } from "./postgres.js";
 import { type Application, DELAY, startApplication, startZones } from "./setup.js";
-import { STORES, type StoreName } from "./stores.js";
+import type { StoreName } from "./stores.js";
 
 type Applications = ReadonlyMap<StoreName, Application>;
 
+const COMPARED: readonly StoreName[] = [
+  "PostgreSQL",
+  "Synod",
+  "Synod with `maxAgeMs` and `catchUp`",
+  "Synod with `connectSync`",
+];
 const PER_SECOND = 30;
 const RENDER_MS: readonly number[] = [0, 15, 22];
 const ROUNDS = 4;
@@ -29,7 +35,7 @@ export async function benchBusyApplication(ms: number): Promise<void> {
   let stopPostgres: (() => Promise<unknown>) | undefined;
   try {
     const applications = new Map<StoreName, Application>();
-    for (const store of Object.keys(STORES) as StoreName[]) {
+    for (const store of COMPARED) {
       const port = await startZones();
       if (store === "PostgreSQL") stopPostgres = await startPostgres(port, FROM_AFAR);
       const application = await startApplication(store, port, FROM_AFAR);

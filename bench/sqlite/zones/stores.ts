@@ -28,12 +28,12 @@ interface Site {
   readonly distance: number;
 }
 
-/** The busy application is measured on each of these, under its name. */
 export const STORES = {
   PostgreSQL: postgresStore,
   Synod: (site: Site): Promise<Store> => synodStore(site, {}),
   "Synod with `maxAgeMs` and `catchUp`": (site: Site): Promise<Store> => synodStore(site, { maxAgeMs: 1000 }),
-  "Synod with `connectSync`": syncStore,
+  "Synod with `connectSync`": (site: Site): Promise<Store> => syncStore(site, { sharesRounds: false }),
+  "Synod with `async`": (site: Site): Promise<Store> => syncStore(site, { sharesRounds: true }),
 };
 export type StoreName = keyof typeof STORES;
 
@@ -78,8 +78,8 @@ async function synodStore(site: Site, options: { maxAgeMs?: number }): Promise<S
 }
 
 /** Like an ORM, and like the other stores, it prepares a statement for each query. */
-async function syncStore(site: Site): Promise<Store> {
-  const database = await replicaAt(site, {});
+async function syncStore(site: Site, { sharesRounds }: { sharesRounds: boolean }): Promise<Store> {
+  const database = await replicaAt(site, sharesRounds ? { maxAgeMs: 1000 } : {});
   const db = database.connectSync();
   const run = ([sql, ...args]: Statement): unknown => {
     const prepared = db.prepare(sql);
@@ -92,9 +92,12 @@ async function syncStore(site: Site): Promise<Store> {
   });
   return {
     serial: "INTEGER",
-    query: async (...statement) => run(statement),
-    async beginRequest() {},
-    transact: async (statements) => runAll(statements),
+    query: async (...statement) =>
+      sharesRounds && !statement[0].startsWith("SELECT") ? runAll.async([statement]) : run(statement),
+    async beginRequest() {
+      if (sharesRounds) await database.catchUp();
+    },
+    transact: async (statements) => (sharesRounds ? runAll.async(statements) : runAll(statements)),
     leadership: () => leadershipOf(database),
   };
 }

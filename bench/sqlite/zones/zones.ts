@@ -17,10 +17,14 @@ const ROUNDS = 3;
 const WARM_UP_MS = 8000;
 /** A system that has not ended its round so long after its time has a rate of 0 in it. */
 const OVERTIME_MS = 20_000;
-const ROWS: readonly (readonly [name: string, work: Work, callers: number])[] = [
+type Row = readonly [name: string, work: Work, callers: number];
+
+const READ_ROWS: readonly Row[] = [
   ["requests with one read", "shortPage", 1],
   ["requests with five reads", "page", 1],
   ["the same", "page", 10],
+];
+const WRITE_ROWS: readonly Row[] = [
   ["inserts", "insert", 1],
   ["the same", "insert", 10],
   ["transactions of four statements", "transaction", 1],
@@ -29,17 +33,29 @@ const ROWS: readonly (readonly [name: string, work: Work, callers: number])[] = 
 ];
 
 export async function benchZones(ms: number): Promise<void> {
-  for (const distance of [FROM_AFAR, 0]) {
-    try {
-      const port = await startZones();
-      const stopPostgres = await startPostgres(port, distance);
-      console.log(distance === 0 ? "\nin one zone:" : `\nin three zones, ${DELAY} apart:`);
-      const synod = await started("Synod with `maxAgeMs` and `catchUp`", port, distance);
-      await compare(synod, await started("PostgreSQL", port, distance), ms);
-      await stopPostgres();
-    } finally {
-      await stopAll();
-    }
+  for (const distance of [FROM_AFAR, 0])
+    await benchStore("Synod with `maxAgeMs` and `catchUp`", [...READ_ROWS, ...WRITE_ROWS], distance, ms);
+}
+
+export function benchSharedRounds(ms: number): Promise<void> {
+  return benchStore("Synod with `async`", WRITE_ROWS, FROM_AFAR, ms);
+}
+
+async function benchStore(
+  store: StoreName,
+  rows: readonly Row[],
+  distance: number,
+  ms: number,
+): Promise<void> {
+  try {
+    const port = await startZones();
+    const stopPostgres = await startPostgres(port, distance);
+    console.log(`\n${store}, ${distance === 0 ? "in one zone" : `in three zones, ${DELAY} apart`}:`);
+    const synod = await started(store, port, distance);
+    await compare(synod, await started("PostgreSQL", port, distance), rows, ms);
+    await stopPostgres();
+  } finally {
+    await stopAll();
   }
 }
 
@@ -66,9 +82,14 @@ async function measure(application: Application, work: Work, callers: number, ms
   };
 }
 
-async function compare(synod: Application, postgres: Application, ms: number): Promise<void> {
+async function compare(
+  synod: Application,
+  postgres: Application,
+  works: readonly Row[],
+  ms: number,
+): Promise<void> {
   const rows: string[][] = [];
-  for (const [name, work, callers] of ROWS) {
+  for (const [name, work, callers] of works) {
     const rounds: { own: Measured; peer: Measured }[] = [];
     while (rounds.length < ROUNDS)
       rounds.push({
