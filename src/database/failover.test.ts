@@ -3,9 +3,10 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { PageCluster } from "../../test/support/page-cluster.js";
 import { untilCanceled } from "../base/cancel.js";
+import { sleep } from "../base/wait.js";
 import { NotSent } from "../library/for-products/http.js";
 import { TestClient } from "../sql/hrana/client-for-tests.js";
-import { WATCH_PATH } from "../sql/hrana/extensions.js";
+import { CHANGE_EVENT, WATCH_PATH } from "../sql/hrana/extensions.js";
 import { post } from "./border-for-tests.js";
 import { DatabaseClient } from "./client/database-client.js";
 import type { Exchange, Reply } from "./client/transport.js";
@@ -208,3 +209,24 @@ scene(
     await assert.rejects(waiting, { name: "AbortError" });
   },
 );
+
+scene("a watch that has had events outlasts a few slow failures in a row", async (own, _leader, cluster) => {
+  const cut = new AbortController();
+  let subscriptions = 0;
+  const proxy: Proxy = async (exchange, pass) => {
+    if (!exchange.path.startsWith(WATCH_PATH)) return pass();
+    subscriptions += 1;
+    if (subscriptions > 1 && subscriptions < 5)
+      return cluster.sleep(FAILOVER_TIMEOUT_MS).then(() => replyOf(502));
+    async function* pieces(): AsyncGenerator<string> {
+      yield CHANGE_EVENT;
+      await sleep(cluster.time, 60_000, cut.signal);
+    }
+    return { status: 200, isDraining: false, pieces: pieces() };
+  };
+  const watching = connect(cluster, [own], proxy).database.watch(() => subscriptions, null, undefined);
+  assert.equal((await watching.next()).value, 1);
+  cut.abort();
+  assert.equal((await watching.next()).value, 5);
+  await watching.return();
+});

@@ -16,6 +16,8 @@ const MAX_SILENCE_MS = 3 * HEARTBEAT_MS;
 const RETRY_MS = 100;
 /** It fails after so many subscriptions in a row without an event, if these have also taken `failoverTimeoutMs`. */
 const MAX_FRUITLESS = 3;
+/** The same once events have arrived. Then the route was right, and a few broken connections are the likelier cause. */
+const MAX_FRUITLESS_LATER = 10;
 
 export class ChangeFeed {
   readonly #endpoints: Endpoints;
@@ -77,7 +79,8 @@ export class ChangeFeed {
     this.#fruitless.count = isFruitless && (await endpoint.works(token)) ? this.#fruitless.count + 1 : 0;
     const { count, since } = this.#fruitless;
     if (count > 0 && events === 0 && miss.ifReplicaWorks !== undefined) return miss.ifReplicaWorks;
-    if (count < MAX_FRUITLESS || transport.clock.now() < since + options.failoverTimeoutMs) return miss;
+    const maxFruitless = events === 0 ? MAX_FRUITLESS : MAX_FRUITLESS_LATER;
+    if (count < maxFruitless || transport.clock.now() < since + options.failoverTimeoutMs) return miss;
     const error = new SqlError(
       MISCONFIGURED,
       `queries work, but a watch gets no events: let a proxy pass ${WATCH_PATH} on without buffering it (${miss.error.message})`,
