@@ -28,7 +28,7 @@ function lastingOf({ own }: Scene): Run {
 /** Their transactions run on top of the commits in flight. */
 const PROVISIONAL: Record<string, (scene: Scene) => Run> = {
   "a stream": streamOf,
-  "transaction()": ({ run }) => run,
+  "a transaction function": ({ run }) => run,
 };
 
 scene("rule 8 others: they show no row that may get lost", async (given) => {

@@ -79,6 +79,21 @@ test("neither a refused COMMIT nor a script that fails before its own leaves a t
     assert.deepEqual(await other.client.rows("SELECT * FROM t"), [[1n]]);
   }));
 
+test("after a kill that meets a statement's own error, the next statements report the kill", () =>
+  onCluster(async (one) => {
+    const { run } = connect(one);
+    const { chain, openWork } = one.sessions.context;
+    await run("CREATE TABLE t (a NOT NULL)", "BEGIN", INSERT);
+    const confirm = chain.confirm.bind(chain);
+    chain.confirm = (links) => {
+      chain.confirm = confirm;
+      void openWork.kill(openWork.list()[0]!.id);
+      return confirm(links);
+    };
+    await assert.rejects(run("INSERT INTO t VALUES (NULL)"), /NOT NULL/);
+    for (const sql of [INSERT, "COMMIT"]) await assert.rejects(run(sql), { code: "SQLITE_INTERRUPT" });
+  }));
+
 test("a rebuild without a transaction makes other writers wait, or else keeps the original", () =>
   onCluster(async (one, other) => {
     const { run } = connect(one);

@@ -11,6 +11,7 @@ import { hasCommit, isControl, sqlTextOf } from "../../engine/statement-kind.js"
 import {
   ASYNCHRONOUS,
   AUTOCOMMIT,
+  afterLoss,
   afterRunning,
   GIVEN_UP,
   isOpen,
@@ -128,7 +129,14 @@ export class LastingConnection {
       this.#isInterruptible = !controls;
       outcomes = await session.runSome(controls ? [queries[0]!] : queries, this.maxAnswerBytes);
       this.#isInterruptible = false;
-      transition = afterRunning(this.state, statement, this.#runOutcome(outcomes.at(-1)!), ASYNCHRONOUS);
+      // The statement may have had an error of its own just before a kill.
+      const before = session.loss === null ? this.state : afterLoss(this.state, session.loss);
+      transition = afterRunning(
+        before,
+        statement,
+        this.#runOutcome(outcomes.at(-1)!, controls),
+        ASYNCHRONOUS,
+      );
     }
     const { state, error } = transition;
     if (state !== this.state) await this.#enter(state);
@@ -138,19 +146,20 @@ export class LastingConnection {
     return error !== null || controls ? outcomes.with(-1, error ?? NO_RESULT) : outcomes;
   }
 
-  #runOutcome(outcome: Outcome): RunOutcome {
-    const { isAutocommit, hasFailedTransaction } = this.session;
+  #runOutcome(outcome: Outcome, controls: boolean): RunOutcome {
+    const { isAutocommit, loss } = this.session;
     const error = outcome instanceof SqlError ? outcome : null;
     if (isAutocommit) return { error, transaction: "none" };
-    // A client whose token was removed still gets this answer.
-    return { error, transaction: hasFailedTransaction || this.#isClientGone ? "lost" : "open" };
+    // A client whose token was removed still gets this answer, in which no savepoint may fail.
+    const isLost = loss !== null || (controls && this.#isClientGone);
+    return { error, transaction: isLost ? "lost" : "open" };
   }
 
   /** Makes the session agree with the state. */
   async #enter(state: TransactionState): Promise<void> {
     const { session } = this;
     this.state = state;
-    if (state.loss !== null && !session.hasFailedTransaction) session.endTransaction(state.loss.error);
+    if (state.loss !== null && session.loss === null) session.endTransaction(state.loss.error);
     if (isOpen(state) || session.isAutocommit) return;
     // Unlike closing its connection, this keeps the temporary tables.
     await session.runSome([plainQuery("ROLLBACK")], 0);

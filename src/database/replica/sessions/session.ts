@@ -130,11 +130,12 @@ export class Session {
   }
 
   get #hasOpenTransaction(): boolean {
-    return !this.isAutocommit && !this.hasFailedTransaction;
+    return !this.isAutocommit && this.loss === null;
   }
 
-  get hasFailedTransaction(): boolean {
-    return this.#transaction?.kind === "failed";
+  /** Why the transaction has failed behind its client's back, if it has. */
+  get loss(): SqlError | null {
+    return this.#transaction?.kind === "failed" ? this.#transaction.error : null;
   }
 
   get isInReadOnlyTransaction(): boolean {
