@@ -22,8 +22,10 @@ export const PAGE_SCENARIOS: Scenarios = {
 
 export const SQL_SCENARIOS: Scenarios = {
   ...OF_BOTH,
-  // Few seeds of a campaign have this scenario, and one of them must remove the leader.
-  "changing-members": { fault: ["replace", "resize"], aimsAtLeader: true },
+  // A campaign has only two seeds of each scenario, so each rare situation needs one that leaves it little choice.
+  "changing-members": { fault: "replace", aimsAtLeader: true },
+  "removed-leader": { fault: "resize", aimsAtLeader: true },
+  "refused-writes": { fault: "refuse", hasWitness: false },
   "commits-in-flight": {
     hasSmallStatements: true,
     delaysCommits: true,
@@ -42,15 +44,10 @@ export const SQL_SCENARIOS: Scenarios = {
     lastingFault: "a minority stays short of CPU",
     inquiryMs: [1200, 3000],
   },
-  "hung-writer": {
-    programHangs: true,
-    hang: ["a program hangs in exclusively", "a program hangs in a transaction"],
-  },
-  "hung-leader": {
-    programHangs: true,
-    hang: ["a program hangs with work for lead", "a leader's program hangs, and holds nothing"],
-    staysIdle: true,
-  },
+  "hung-migrator": { programHangs: true, hang: "a program hangs in exclusively" },
+  "hung-transaction": { programHangs: true, hang: "a program hangs in a transaction" },
+  "hung-leader": { programHangs: true, hang: "a program hangs with work for lead", staysIdle: true },
+  "hung-idle-leader": { programHangs: true, hang: "a leader's program hangs, and holds nothing" },
   "dying-threads": { killsThread: true, maxAgeMs: [100, 1000] },
   "quick-reads": { act: ["queries", "script"], fault: ["cut", "loseCommit", "damage"], hasWitness: false },
   "sync-connections": {

@@ -147,10 +147,10 @@ export const ASYNC_MUTANTS: readonly Mutant[] = [
   },
   {
     name: "Y7 read",
-    what: "a connection takes the pages of its commit in flight for those of the applied state",
-    file: "src/database/program/sync/local-connection.ts",
-    find: "connection.file.cachedState = draft.id;",
-    replace: "connection.file.cachedState = draft.overlay.base.id;",
+    what: "a read blocks the event loop until the commit of its connection has ended",
+    file: BATCH,
+    find: "before.hasTemporaryObjects || ",
+    replace: "true || ",
     caughtBy: BY_TEST,
   },
   {
@@ -234,7 +234,7 @@ export const ASYNC_MUTANTS: readonly Mutant[] = [
     caughtBy: { tests: "src/database/sync-rules.test.ts" },
   },
   {
-    name: "rule 8 transaction()",
+    name: "rule 8 a transaction function",
     what: "ROLLBACK hides the loss of a transaction that may have read a lost row",
     file: STATE,
     find: "!isProvisional || loss?.isReported === true",

@@ -24,7 +24,7 @@ export const BORDER_MUTANTS: readonly Mutant[] = [
     file: "src/database/replica/serving/program-watchdog.ts",
     find: " && this.hasLeaderWork",
     replace: "",
-    caughtBy: { search: "database", scenario: "hung-leader", check: "neverWaits" },
+    caughtBy: { search: "database", scenario: "hung-idle-leader", check: "neverWaits" },
   },
   {
     name: "B2 slot",
@@ -130,7 +130,7 @@ export const BORDER_MUTANTS: readonly Mutant[] = [
     file: "src/sql/writers/write-gate.ts",
     find: "access.isProgramHung === true",
     replace: "false",
-    caughtBy: { search: "database", scenario: "hung-writer", check: "givesUp" },
+    caughtBy: { search: "database", scenario: "hung-migrator", check: "givesUp" },
   },
   {
     name: "B4 lead",

@@ -42,7 +42,7 @@ export const SERVICE_MUTANTS: readonly Mutant[] = [
     what: "the rest of a lost transaction runs on another replica",
     file: CONNECTION,
     find: "if (this.#carried.levels !== null) {",
-    replace: "this.#endLostTransaction(false); if (false) {",
+    replace: "this.#enter(AUTOCOMMIT); if (false) {",
     caughtBy: ON_PORTS,
   },
   {
