@@ -135,3 +135,14 @@ test("in exclusive work too, an abort that crosses its answer ends the transacti
     });
     assert.deepEqual(await client.rows("SELECT a FROM t"), [[2n]]);
   }));
+
+test("a close in the middle of exclusive work does not blame that for its open transaction", () =>
+  onCluster(async ({ program, exclusively }) => {
+    let closing: Promise<void> | undefined;
+    const work = exclusively(async (shared) => {
+      await shared.begin();
+      closing = program.close();
+    });
+    await assert.rejects(work, { code: "CLOSED" });
+    await closing;
+  }));

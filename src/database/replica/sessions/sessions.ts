@@ -84,10 +84,11 @@ export class Sessions {
       this.context.exclusiveWork = null;
       wasOpen = await shared.close();
     }
-    if (wasOpen)
-      throw refused(
-        "the exclusively() callback left a transaction open, so it was rolled back: end it with COMMIT",
-      );
-    return result;
+    if (!wasOpen) return result;
+    // After a close, the callback has had no way to end it.
+    this.context.replica.checkOpen();
+    throw refused(
+      "the exclusively() callback left a transaction open, so it was rolled back: end it with COMMIT",
+    );
   }
 }
