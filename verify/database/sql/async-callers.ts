@@ -177,7 +177,8 @@ export async function callAsync(stage: Stage, server: Server, client: number): P
     () => new AsyncConnection(stage, server, client),
   );
   const pending: Promise<void>[] = [];
-  const meanwhile = (work: Promise<void>): void => void pending.push(work.catch(world.fail));
+  const meanwhile = (work: Promise<void>): void =>
+    void pending.push(work.catch((error: Error) => world.fail(error)));
   try {
     for (let left = 2 + dice.below(10); left > 0; left -= 1) {
       const connection = dice.pick(connections);
