@@ -64,6 +64,11 @@ export class PortNetwork implements Transport {
     return [...this.#hosts.keys()];
   }
 
+  hasData(url: string): boolean {
+    const { life } = this.#hosts.get(url)!;
+    return life.process.isAlive && !life.isWitness;
+  }
+
   add(life: PageLife, sessions: Sessions): void {
     this.#hosts.set(`http://r${life.id}`, { life, sessions, port: openPort(sessions), silentUntil: 0 });
   }

@@ -29,6 +29,7 @@ const ANALYSTS_TRICKS = [
 
 export class PortUsers implements ConnectionOwner {
   readonly #stage: Stage;
+  readonly #urls: readonly string[];
   readonly #application: DatabaseClient;
   readonly #analyst: DatabaseClient;
   #watched: unknown;
@@ -44,6 +45,7 @@ export class PortUsers implements ConnectionOwner {
         token: () => token,
       });
     this.#stage = stage;
+    this.#urls = ports.urls;
     this.#application = clientWith(TOKENS.full);
     this.#analyst = clientWith(TOKENS.reader);
     this.client = new TestClient((path, body, gone) => this.#post(path, body, gone));
@@ -74,12 +76,14 @@ export class PortUsers implements ConnectionOwner {
 
   /** Call this only while the cluster is healthy and no writes are running. */
   async finish(): Promise<void> {
-    const { world, servers } = this.#stage;
+    const { world, servers, ports } = this.#stage;
     // Reads of the program may be as old as `maxAgeMs`.
     await world.sleep(this.#stage.maxAgeMs);
     const isFresh = async (): Promise<boolean> =>
       isDeepStrictEqual(await sizesThrough(servers.get(world.holders[0]!)!.client), this.#watched);
-    for (let ms = 0; !(await isFresh()); ms += 500) {
+    // The operator may have replaced every replica that the clients know, apart from a witness.
+    const hasReplica = this.#urls.some((url) => ports.hasData(url));
+    for (let ms = 0; hasReplica && !(await isFresh()); ms += 500) {
       assert.ok(ms < CATCH_UP_MS, "missesNoCommit: the watch through the port is stale");
       await world.sleep(500);
     }
