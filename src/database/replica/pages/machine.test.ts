@@ -146,7 +146,7 @@ test("a snapshot that is wrong, or does not fit, leaves the state and the folder
   async function* spoiled(): AsyncGenerator<Uint8Array> {
     for await (const chunk of other.snapshot()) yield chunk.length > 100 ? chunk.with(100, 9) : chunk;
   }
-  await assert.rejects(machine.restore(spoiled()), /do not match their checksums/);
+  await assert.rejects(machine.restore(spoiled()), /state-2\.pages is damaged: its blocks do not match/);
   memory.quota = memory.used + BLOCK_BYTES;
   await assert.rejects(machine.restore(other.snapshot()), { code: "ENOSPC" });
   assert.deepEqual([machine.digest(), memory.names()], before);

@@ -4,6 +4,7 @@ import { crc32 } from "../../../../base/crc32.js";
 import { BLOCK_BYTES, blockCount } from "../../../blocks/blocks.js";
 import type { ChunkReader } from "../../../blocks/files/chunk-reader.js";
 import { fill, range, writeChunks } from "../../../blocks/files/copying.js";
+import { Damaged } from "../../../blocks/files/disk.js";
 import type { PageSizes } from "../../../blocks/sizes.js";
 import { Journal } from "../saved/journal.js";
 import type { SavedFile } from "../saved/saved-file.js";
@@ -69,7 +70,10 @@ export async function receiveSnapshot(
   const summary = await readSummary(reader);
   await writeChunks(saved.pages, sizes, reader.stream(summary.size));
   await saved.adopt((size, total) => {
-    if (size !== summary.size || total !== summary.total) throw inconsistent();
+    if (size !== summary.size) throw inconsistent();
+    // The blocks were read back from the file, and the source has checksums of its own, so the disk is the suspect.
+    if (total !== summary.total)
+      throw new Damaged(saved.pages, "its blocks do not match their checksums in the snapshot");
     return summary;
   });
   const staged = summary.staged && (await receiveStaged(reader, summary.staged, saved, sizes));
