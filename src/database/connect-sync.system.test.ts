@@ -240,7 +240,7 @@ test("a connection works behind a Proxy, as that of better-sqlite3 does", (t) =>
   }
 });
 
-test("close frees a connection whose function refers to it, and the functions of one that is kept", async (t) => {
+test("close frees a connection despite a function's reference to it, and frees its functions", async (t) => {
   const { database, db: kept } = open(t);
   const useAndClose = (db: SyncDatabase): WeakRef<object> => {
     const request = { db };

@@ -22,7 +22,7 @@ export const PAGE_SCENARIOS: Scenarios = {
 
 export const SQL_SCENARIOS: Scenarios = {
   ...OF_BOTH,
-  // A campaign has only two seeds of each scenario, so each rare situation needs one that leaves it little choice.
+  // A campaign runs each scenario only twice, so a rare situation needs a scenario that all but forces it.
   "changing-members": { fault: "replace", aimsAtLeader: true },
   "removed-leader": { fault: "resize", aimsAtLeader: true },
   "refused-writes": { fault: "refuse", hasWitness: false },

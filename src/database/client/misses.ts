@@ -1,4 +1,4 @@
-// What the client does when a request returns no results, whether a replica answered, a proxy did, or nobody.
+// How the client handles a failed request: an error from a replica or a proxy, or no response at all.
 // Rules: `SQLITE_BUSY` is only for what a retry can cure; and a request counts as run unless its answer rules that out.
 import { messageOf } from "../../base/thrown.js";
 import { NotSent } from "../../library/for-products/http.js";

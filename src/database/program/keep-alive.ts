@@ -4,7 +4,7 @@
 export class KeepAlive {
   readonly #onChange: (isNeeded: boolean) => void;
   readonly #holds = new Set<object>();
-  /** A program without connections, such as one that only has `fetch`, gives no sign that it is done. */
+  /** If a program never opens a connection (it may only use `fetch`), we cannot tell when it is done. */
   #hasConnected = false;
   #hasOpenCalls = false;
   #isNeeded = true;

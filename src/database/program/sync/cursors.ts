@@ -60,7 +60,7 @@ export class Cursors {
     for (const cursor of this.#onConnection) cursor.readAhead();
   }
 
-  /** The same, for a transaction that is lost. */
+  /** Ends the connection's open cursors with `error` when their transaction is lost. */
   breakOff(error: SqlError): void {
     for (const cursor of this.#onConnection) cursor.breakOff(error);
   }

@@ -116,8 +116,8 @@ export class LocalConnection {
   }
 
   /**
-   * In place of `settle`, for a connection without temporary objects that goes on before the outcome is known. Cached
-   * rows are known by the id of their state, but a schema could pass for that of another.
+   * Replaces `settle` when a connection without temporary objects continues before the outcome is known. Cached rows
+   * are keyed by the id of their state, but a cached schema could be mistaken for that of another state.
    */
   leave(draft: Draft): void {
     if (draft.tables === null || !this.connection?.isReusable) this.close();

@@ -284,7 +284,7 @@ export class SyncSession implements CallbackSession {
     throw lostCommit();
   }
 
-  /** For a statement in a transaction, or one that controls it. */
+  /** Runs a statement inside a transaction, or a control statement such as `BEGIN` or `COMMIT`. */
   *#step(statement: SqlText, run: (view: View) => SqlError | null): Steps<void> {
     const before = this.#state;
     const traits = { isSynchronous: true, isProvisional: this.#isProvisional };

@@ -69,7 +69,7 @@ export class BackgroundSteps {
     this.#resume();
   }
 
-  /** Takes the remaining steps over, for a synchronous call that cannot wait for the event loop. */
+  /** Lets a synchronous call run the remaining steps itself, since it cannot wait for the event loop. */
   *finish(): Steps<void> {
     while (this.#wait !== null) {
       if (this.#wait.outcome === null) yield this.#wait;

@@ -15,7 +15,7 @@ export interface ThreadPlatform {
 /** Never called from within a method of the port. */
 export interface WorkerEvents {
   onReply(reply: Reply): void;
-  /** `hasThrown` tells a worker that has failed by itself from one that was ended from outside. */
+  /** `hasThrown` is true if the worker crashed, and false or absent if it was terminated. */
   onDeath(cause: unknown, hasThrown?: boolean): void;
 }
 

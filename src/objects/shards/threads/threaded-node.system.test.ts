@@ -198,7 +198,7 @@ test("bad options throw at once", async (t) => {
   for (const [options, message] of cases) assert.throws(() => start(options), { name: "TypeError", message });
 });
 
-test("a node waits for the directory of one that is being closed", async (t) => {
+test("a node waits for the directory until the previous node has closed", async (t) => {
   const { start } = await threadedCluster(t);
   const first = start();
   await first.ready();
