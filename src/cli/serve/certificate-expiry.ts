@@ -1,5 +1,5 @@
 // Warns of certificates that expire soon: those in use, which are not those in the files while these are broken.
-import type { CertificateExpiry } from "../../server/etcd/metrics/certificate-metrics.js";
+import type { CertificateExpiry } from "../../transport/tls/certificate-metrics.js";
 import type { Credentials } from "../../transport/tls/credentials.js";
 import { openPeerCredentials } from "../../transport/tls/peer-credentials.js";
 import type { OpenTls, TlsLogger } from "./open-tls.js";

@@ -2,7 +2,6 @@
 
 import { readFile } from "node:fs/promises";
 import { hostname } from "node:os";
-import type { ClientTls } from "../../server/etcd/listener/client-tls.js";
 import { asUtf8 } from "../../transport/tls/as-utf8.js";
 import { CertificateError } from "../../transport/tls/certificate-error.js";
 import { Credentials } from "../../transport/tls/credentials.js";
@@ -10,6 +9,7 @@ import { openPeerCredentials } from "../../transport/tls/peer-credentials.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
 import { protocolOptions } from "../../transport/tls/protocol-options.js";
 import { secretsRefusal, tlsFromSecrets } from "../../transport/tls/shared-secret.js";
+import type { ClientTls } from "../../transport/tls/tls-listener.js";
 import { CommandFailed } from "../failures.js";
 import type { ClientTlsPlan, OwnCertificate, PeerTlsPlan, SharedSecret, TlsPlan } from "./tls-plan.js";
 

@@ -1,15 +1,15 @@
 // Serves etcd's API on sockets: the client port for gRPC and HTTP/1.1, and the metrics.
 import type { Socket } from "node:net";
+import type { CertificateExpiry } from "../../transport/tls/certificate-metrics.js";
+import type { ClientTls } from "../../transport/tls/tls-listener.js";
 import type { EtcdApi } from "./api.js";
 import { DEFAULT_LIMITS, type Limits, MESSAGE_OVERHEAD_BYTES } from "./calls/limits.js";
 import { SharedBudget } from "./calls/shared-budget.js";
-import type { ClientTls } from "./listener/client-tls.js";
 import { Gateway } from "./listener/gateway.js";
 import { GrpcTransport } from "./listener/grpc-transport.js";
 import { HttpFace } from "./listener/http.js";
 import { ClientPort, type ListenAddress } from "./listener/port.js";
 import { NO_ROUTES, Routes } from "./listener/routes.js";
-import type { CertificateExpiry } from "./metrics/certificate-metrics.js";
 import { Metrics } from "./metrics/metrics.js";
 
 export type { ListenAddress } from "./listener/port.js";

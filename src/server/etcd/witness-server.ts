@@ -1,13 +1,13 @@
 // The port of a witness, which serves no clients: health checks and metrics at --listen-metrics-urls, over HTTP/1.1.
 import { Registry } from "prom-client";
 import { type ReplicaStatus, STATUS_GAUGES } from "../../library/for-products/replicas.js";
+import { addCertificateMetrics } from "../../transport/tls/certificate-metrics.js";
 import { WAITS_TO_VOTE } from "./calls/alarms.js";
 import { DEFAULT_LIMITS } from "./calls/limits.js";
 import { HttpFace } from "./listener/http.js";
 import { ClientPort } from "./listener/port.js";
 import { JSON_TYPE, type Reply, TEXT_TYPE, unhealthy } from "./listener/probes.js";
 import { targetOf } from "./listener/target.js";
-import { addCertificateMetrics } from "./metrics/certificate-metrics.js";
 import { addProcessMetrics } from "./metrics/process-metrics.js";
 import { ScrapedMetrics } from "./metrics/scraped-metrics.js";
 import type { EtcdServer, ServerOptions } from "./server.js";
@@ -29,7 +29,7 @@ export async function startWitnessServer(
   const registry = new Registry();
   const metrics = new ScrapedMetrics(registry);
   addProcessMetrics(registry);
-  addCertificateMetrics(metrics, certificates);
+  addCertificateMetrics(registry, certificates);
   metrics.gauge("etcd_server_has_leader", "1 when a leader is known.", () =>
     Number(witness.status().leader !== 0),
   );

@@ -14,6 +14,16 @@ import { serialsOf } from "./shown-certificate.js";
  */
 const LOOK_MS = 10_000;
 
+export interface ClientTls {
+  readonly credentials: Credentials;
+  /** Whether clients need a certificate signed by a trusted CA. */
+  readonly asksForCertificate: boolean;
+  /** Client certificates must be valid for one of these host names. */
+  readonly allowedHosts?: readonly string[] | undefined;
+  /** By their ALPN names. Default: HTTP/2 and HTTP/1.1. */
+  readonly protocols?: string[];
+}
+
 export interface TlsListenerOptions {
   readonly credentials: Credentials;
   /** Whether to request the other side's certificate. `onSecure` must check it. */

@@ -4,10 +4,10 @@ import { connect as connectHttp2 } from "node:http2";
 import { request } from "node:https";
 import { type TestContext, test } from "node:test";
 import type { SecureContextOptions } from "node:tls";
-import type { ClientTls } from "../../../src/server/etcd/listener/client-tls.js";
 import { CertificateFolder, makeAuthority } from "../../../src/transport/tls/certificates-for-tests.js";
 import { Credentials } from "../../../src/transport/tls/credentials.js";
 import { protocolOptions } from "../../../src/transport/tls/protocol-options.js";
+import type { ClientTls } from "../../../src/transport/tls/tls-listener.js";
 import { freePort } from "../../support/free-port.js";
 import { LOOPBACK, run } from "../../support/member-cluster.js";
 

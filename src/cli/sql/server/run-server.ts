@@ -7,12 +7,11 @@ import { isForeseen } from "../../../base/thrown.js";
 import { openServedDatabase, type ServedDatabase } from "../../../database/open-database.js";
 import { NodeClock } from "../../../library/node/node-clock.js";
 import { MemberRemoved } from "../../../library/replica/members/member-error.js";
-import { addCertificateMetrics } from "../../../server/etcd/metrics/certificate-metrics.js";
 import { processRegistry } from "../../../server/etcd/metrics/process-registry.js";
-import { ScrapedMetrics } from "../../../server/etcd/metrics/scraped-metrics.js";
 import type { PortToken } from "../../../sql/api/listen-options.js";
 import type { Port } from "../../../sql/api/port.js";
 import { CertificateError } from "../../../transport/tls/certificate-error.js";
+import { addCertificateMetrics } from "../../../transport/tls/certificate-metrics.js";
 import { CommandFailed, explained, REMOVED_STATUS, UsageError } from "../../failures.js";
 import { makeExitCertain } from "../../serve/certain-exit.js";
 import { ExpiryWatch } from "../../serve/certificate-expiry.js";
@@ -102,7 +101,7 @@ async function serve(plan: SqlPlan, tokens: GivenTokens, logger: Logger): Promis
   const expiry = await ExpiryWatch.start({ clients, peers }, logger).catch((error: unknown) => {
     throw error instanceof CertificateError ? new CommandFailed(error.message) : error;
   });
-  addCertificateMetrics(new ScrapedMetrics(metrics), () => expiry.check());
+  addCertificateMetrics(metrics, () => expiry.check());
   const database = openServedDatabase({ ...plan.database, tls: peers, logger, metrics });
   const run = async (): Promise<never> => {
     await database.ready();

@@ -1,19 +1,9 @@
 // TLS on the client port. Clients whose certificate is missing or wrong are refused, and the reason is logged.
+
 import type { Socket } from "node:net";
 import { plainAddress } from "../../../base/host-port.js";
-import type { Credentials } from "../../../transport/tls/credentials.js";
 import { faultOfShown } from "../../../transport/tls/shown-certificate.js";
-import { TlsListener } from "../../../transport/tls/tls-listener.js";
-
-export interface ClientTls {
-  readonly credentials: Credentials;
-  /** Whether clients need a certificate signed by a trusted CA. */
-  readonly asksForCertificate: boolean;
-  /** Client certificates must be valid for one of these host names. */
-  readonly allowedHosts?: readonly string[] | undefined;
-  /** By their ALPN names. Default: HTTP/2 and HTTP/1.1. */
-  readonly protocols?: string[];
-}
+import { type ClientTls, TlsListener } from "../../../transport/tls/tls-listener.js";
 
 /** Supported protocols, by their ALPN names. */
 const PROTOCOLS = ["h2", "http/1.1"];

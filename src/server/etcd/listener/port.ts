@@ -4,13 +4,12 @@
 
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
 import { assert } from "../../../base/assert.js";
-import type { ListenPlace } from "../../../base/host-port.js";
-import { hostPortText } from "../../../base/host-port.js";
+import { hostPortText, type ListenPlace } from "../../../base/host-port.js";
 import { listenAt } from "../../../library/for-products/files.js";
 import type { IdleConnection } from "../../../transport/sockets/idle-connection.js";
-import type { TlsListener } from "../../../transport/tls/tls-listener.js";
+import type { ClientTls, TlsListener } from "../../../transport/tls/tls-listener.js";
 import type { Limits } from "../calls/limits.js";
-import { type ClientTls, listenerFor, turnAway } from "./client-tls.js";
+import { listenerFor, turnAway } from "./client-tls.js";
 import { protocolOf } from "./first-bytes.js";
 
 /** So many connections may exceed the limit while others are closing to make room for them. */

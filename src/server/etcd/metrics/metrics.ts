@@ -8,6 +8,7 @@ import {
   STATUS_GAUGES,
 } from "../../../library/for-products/replicas.js";
 import { AlarmType } from "../../../transport/proto/gen/rpc.js";
+import { addCertificateMetrics, type CertificateExpiry } from "../../../transport/tls/certificate-metrics.js";
 import type { LeaseTimes } from "../../kv/expiry/lease-times.js";
 import { alarmTexts, type BackupStatus } from "../calls/alarms.js";
 import type { Dispatch } from "../calls/dispatch.js";
@@ -21,7 +22,6 @@ import type { PortCounts } from "../listener/port.js";
 import type { ProposalCounts } from "../services/store-calls.js";
 import type { WatchService } from "../services/watch-service.js";
 import { addCallMetrics } from "./call-metrics.js";
-import { addCertificateMetrics, type CertificateExpiry } from "./certificate-metrics.js";
 import { addDiskMetrics, addPeerMetrics } from "./disk-and-peer-metrics.js";
 import { type Delays, EventLoopDelay, NO_DELAYS } from "./event-loop-delay.js";
 import { addProcessMetrics } from "./process-metrics.js";
@@ -82,7 +82,7 @@ export class Metrics {
     addDiskMetrics(this.#metrics, sources.measurements, sources.disk.commits);
     addPeerMetrics(this.#metrics, sources.measurements, (id) => sources.headers.memberId(id).toString(16));
     this.#addBorder();
-    addCertificateMetrics(this.#metrics, sources.certificates);
+    addCertificateMetrics(this.#registry, sources.certificates);
     if (sources.backups !== undefined) addBackupMetrics(this.#metrics, sources.backups);
   }
 

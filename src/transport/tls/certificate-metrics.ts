@@ -1,5 +1,5 @@
 // When the certificates expire, for the etcd server and the SQL server.
-import type { ScrapedMetrics } from "./scraped-metrics.js";
+import { type Series, scrapedMetric } from "../../base/scraped-metric.js";
 
 export interface CertificateExpiry {
   /** Such as `peer` or `client-ca`. */
@@ -9,16 +9,19 @@ export interface CertificateExpiry {
   readonly isSoon: boolean;
 }
 
+/** `registry` is that of prom-client. */
 export function addCertificateMetrics(
-  metrics: ScrapedMetrics,
+  registry: { registerMetric(metric: object): void },
   read: () => readonly CertificateExpiry[],
 ): void {
-  metrics.gauges("synod_certificate_expiry_timestamp_seconds", "When each certificate in use expires.", () =>
+  const gauges = (name: string, help: string, values: () => Series<number>[]): void =>
+    registry.registerMetric(scrapedMetric(name, help, "gauge", values));
+  gauges("synod_certificate_expiry_timestamp_seconds", "When each certificate in use expires.", () =>
     read().map(({ use, at }) => ({ labels: { use }, value: at / 1000 })),
   );
-  metrics.gauge(
+  gauges(
     "synod_certificates_expiring",
     "Certificates in use that expire within 30 days, or have expired.",
-    () => read().filter(({ isSoon }) => isSoon).length,
+    () => [{ labels: {}, value: read().filter(({ isSoon }) => isSoon).length }],
   );
 }
