@@ -1,7 +1,7 @@
 // `synod completion`. The scripts know no commands or flags: they ask `synod __complete WORD...`, so they never get out
 // of date. Where that offers nothing, they complete file names.
 import { Command, type Option } from "commander";
-import { FORMATS } from "./print/formats.js";
+import { FORMATS } from "./etcd/print/formats.js";
 
 const BASH = `_synod() {
   local words=() candidate line=\${COMP_LINE:0:COMP_POINT}

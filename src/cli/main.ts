@@ -1,6 +1,6 @@
 // The entry point of `bin/synod.js`.
 import { readFileSync } from "node:fs";
-import { exactArguments } from "./client/standard-input.js";
+import { exactArguments } from "./etcd/client/standard-input.js";
 import { runProgram } from "./program.js";
 
 const given = process.argv.slice(2);

@@ -1,9 +1,9 @@
 // The program `synod`: finds and runs the command, and turns errors into a message and exit status 1 or 2.
 import { Command, CommanderError, type Option } from "commander";
-import { withoutBooleanValues } from "./client/boolean-flags.js";
-import { addClientFlags, applyClientFlags } from "./client/session.js";
 import { COMMANDS, versionText } from "./commands.js";
+import { addClientFlags, applyClientFlags } from "./etcd/client/session.js";
 import { CommandFailed, explained, UsageError } from "./failures.js";
+import { withoutBooleanValues } from "./format/boolean-flags.js";
 import { CLIENT_SETTINGS, strayVariables } from "./variables.js";
 
 const BY_PRODUCT = `
@@ -130,9 +130,9 @@ async function report(program: Command, args: readonly string[], error: unknown)
     error instanceof CommanderError ? usageText(error, command) + listHint(error, args) : error.message;
   // Once it has its flags, `serve` logs its errors itself.
   if (command.name() === "serve" && (error instanceof CommanderError || error instanceof UnknownFlag)) {
-    const { earlyLogFormat, isJsonLog } = await import("./serve/log-output.js");
+    const { earlyLogFormat, isJsonLog } = await import("./daemon/log-output.js");
     if (isJsonLog(earlyLogFormat(command.opts().logFormat, process.env))) {
-      const { logFailure } = await import("./serve/logger.js");
+      const { logFailure } = await import("./daemon/logger.js");
       return logFailure(undefined, [], new UsageError(text));
     }
   }

@@ -3,7 +3,7 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SETTINGS } from "../../src/cli/serve/settings.js";
+import { SETTINGS } from "../../src/cli/etcd/serve/settings.js";
 import { METHOD_PATHS } from "../../src/server/etcd/calls/rules.js";
 import { SEARCHES } from "../../verify/search/searches.js";
 import { SITUATIONS } from "../../verify/server/situations.js";

@@ -25,6 +25,8 @@ const words = (text: string): string[] => text.split(" ");
 const inSource = (text: string): string[] => words(text).map((name) => `src/${name}`);
 
 const IN_ANY_THREAD = "database/tasks database/engine database/blocks sql library/for-products runtime base";
+const IN_ANY_COMMAND =
+  "cli/stored cli/daemon cli/variables.ts cli/format cli/failures.ts library transport base";
 
 export const LAYOUT: Layout = {
   imports: {
@@ -50,6 +52,12 @@ export const LAYOUT: Layout = {
     "src/paxos": inSource("base"),
     "src/runtime": [],
     "src/base": [],
+    // The commands of one product import nothing of another.
+    "src/cli/etcd": inSource(`server client cli/playground playground ${IN_ANY_COMMAND}`),
+    "src/cli/sql": inSource(`database sql ${IN_ANY_COMMAND}`),
+    "src/cli/stored": inSource("server/wording.ts cli/failures.ts library base"),
+    "src/cli/daemon": inSource("cli/variables.ts cli/format cli/failures.ts library transport/tls base"),
+    "src/cli/format": inSource("cli/failures.ts library base"),
     "src/sqlite/named-commands": inSource("sqlite/shared sql library/for-products runtime base"),
     // Each of these runs in a thread of its own, so none imports another.
     "src/database/program": inSource(`database/border ${IN_ANY_THREAD}`),
@@ -66,6 +74,10 @@ export const LAYOUT: Layout = {
     src: words(
       "cli status-page server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
     ),
+    "src/cli": words(
+      "snapshot copy-back offline admin etcd sql playground stored daemon variables.ts format failures.ts",
+    ),
+    "src/cli/etcd": words("dev migrate serve client print"),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words(
@@ -100,7 +112,7 @@ export const LAYOUT: Layout = {
     "verify/sim": words("cli runs trials faults world observer history"),
   },
   legacy: {
-    "src/cli/serve/legacy": inSource("cli/serve/serve-command.ts"),
+    "src/cli/etcd/serve/legacy": inSource("cli/etcd/serve/serve-command.ts"),
     "src/objects/legacy": inSource("objects/object-machine.ts"),
     "src/library/machine/legacy": inSource("library/machine/named-machine.ts"),
     "src/server/kv/legacy": inSource(
@@ -116,7 +128,7 @@ export const LAYOUT: Layout = {
     "pino-pretty": "src/cli",
     "string-width": "src/cli",
     yaml: "src/cli",
-    "prom-client": "src/server/etcd",
+    "prom-client": ["src/cli/daemon", "src/server/etcd"],
     "drizzle-orm": "src/drizzle",
     lmdb: "src/server",
     bcryptjs: "src/server/etcd/auth",

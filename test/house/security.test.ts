@@ -38,7 +38,9 @@ const ADVICE = null;
 /** By their first words, in the order of the page. */
 const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "By default, the etcd server trusts everyone": [model("by default, anyone may")],
-  "It listens only on localhost": [inFile("src/cli/serve/serve-plan")("without settings, a single member")],
+  "It listens only on localhost": [
+    inFile("src/cli/etcd/serve/serve-plan")("without settings, a single member"),
+  ],
   "This page is about": [SECURING],
   "Please report": ADVICE,
   "Fixes go into": ADVICE,

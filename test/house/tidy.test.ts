@@ -79,6 +79,9 @@ describe("tidy: how the checks fail", () => {
     assert.equal(bad("src/cli/a.ts", "../../verify/sim/a.js"), 1, "a product imports the simulator");
     assert.equal(bad("src/base/a.ts", "../../test/a.js"), 1, "a product imports a test");
     assert.equal(bad("src/server/kv/a.ts", "../../library/wal/a.js"), 1, "the store imports the log");
+    assert.equal(bad("src/cli/sql/a.ts", "../../server/etcd/a.js"), 1, "an SQL command imports the server");
+    assert.equal(bad("src/cli/etcd/a.ts", "../sql/a.js"), 1, "an etcd command imports an SQL command");
+    assert.equal(bad("src/cli/daemon/a.ts", "../../database/a.js"), 1, "shared code imports a product");
     assert.equal(bad("src/paxos/roles/a.ts", "../steps/a.js"), 1, "up within a folder");
     assert.equal(bad("src/paxos/roles/a.ts", "../paxos.js"), 1, "up to the entrance");
     assert.equal(bad("verify/sim/world/a.ts", "../runs/a.js"), 1, "up within the simulator");

@@ -1,9 +1,9 @@
 // Starts a member with flags, a real data directory and scripted peers, and stops it when it would connect to them.
 
-import type { Note } from "../../src/cli/serve/foreign-settings.js";
-import { planOf } from "../../src/cli/serve/serve-command.js";
-import { gatherSettings } from "../../src/cli/serve/settings-sources.js";
-import { identityOptions } from "../../src/cli/serve/start-member.js";
+import type { Note } from "../../src/cli/daemon/logger.js";
+import { planOf } from "../../src/cli/etcd/serve/serve-command.js";
+import { gatherSettings } from "../../src/cli/etcd/serve/settings-sources.js";
+import { identityOptions } from "../../src/cli/etcd/serve/start-member.js";
 import { jsonMachine } from "../../src/index.js";
 import { checkReplica } from "../../src/library/check-replica.js";
 import { startReplica } from "../../src/library/create-replica.js";

@@ -1,8 +1,8 @@
 // `snapshot copy-back`: its flags and its help. The work is loaded only when it runs.
 import { Command, Option } from "commander";
-import { integerFlag } from "../client/request-commands.js";
 import { UsageError } from "../failures.js";
-import { identityOption, SOURCE_HELP } from "../snapshot/backup-source.js";
+import { integerFlag } from "../format/go-numbers.js";
+import { identityOption, SOURCE_HELP } from "../stored/backup-source.js";
 
 const HELP = `
 Prints a plan, and makes changes only with --apply. It never deletes data, and a second run changes nothing, except

@@ -1,5 +1,5 @@
 // What copying rows and copying keys are both told.
-import type { Stage } from "../client/stage-line.js";
+import type { Stage } from "../format/stage-line.js";
 
 export interface CopyOptions {
   readonly apply?: boolean | undefined;

@@ -9,7 +9,7 @@ import { BadBackup } from "../../library/replica/snapshots/bad-backup.js";
 import { ORIGIN_PATH } from "../../sql/hrana/extensions.js";
 import { GrpcCode, GrpcError } from "../../transport/grpc/codes.js";
 import { OriginDefinition } from "../../transport/proto/gen/origin.js";
-import { type Connection, fail } from "../client/connection.js";
+import { type Connection, fail } from "../etcd/client/connection.js";
 import { CommandFailed } from "../failures.js";
 import type { Access } from "../sql/shell/run-shell.js";
 

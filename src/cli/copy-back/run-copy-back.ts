@@ -3,15 +3,15 @@
 import type { Command } from "commander";
 import { printableLine } from "../../base/printable.js";
 import { withTemporaryFile } from "../../library/node/backup/local-files.js";
-import { type ClientFlags, withConnection } from "../client/session.js";
-import { type Stage, StageLine } from "../client/stage-line.js";
+import { type ClientFlags, withConnection } from "../etcd/client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { mended, readingOf, withSource } from "../snapshot/backup-source.js";
+import { type Stage, StageLine } from "../format/stage-line.js";
 import { openRestored } from "../sql/restore.js";
 import { ShellError } from "../sql/shell/answers.js";
 import { Connection } from "../sql/shell/connection.js";
 import { withReplica } from "../sql/shell/run-shell.js";
 import { localTransport } from "../sql/shell/transport.js";
+import { mended, readingOf, withSource } from "../stored/backup-source.js";
 import { copyKeys, type KeyOptions } from "./keys/copy-keys.js";
 import { marksInFile, marksOfDatabase, marksOfServer, originWarning } from "./origin.js";
 import { type Report, reportText } from "./report.js";

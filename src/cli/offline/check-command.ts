@@ -2,7 +2,7 @@
 import { existsSync } from "node:fs";
 import { Command } from "commander";
 import type { Finding } from "../../server/inspect/inspect-directory.js";
-import { perfCommand } from "../client/perf-command.js";
+import { perfCommand } from "../etcd/client/perf-command.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
 
 const HELP = `

@@ -2,9 +2,9 @@
 import { Command } from "commander";
 import { memberDataIn, STORE_NAME } from "../../library/node/directory/whole-directory.js";
 import { MAX_PASSWORD_BYTES, Passwords } from "../../server/etcd/auth/passwords.js";
-import { askNewPassword } from "../client/password-input.js";
+import { askNewPassword } from "../etcd/client/password-input.js";
+import { leaveRootPassword } from "../etcd/serve/root-password.js";
 import { UsageError } from "../failures.js";
-import { leaveRootPassword } from "../serve/root-password.js";
 import { directoryAt, failureIn, onlyArgument } from "./directory-argument.js";
 
 const HELP = `

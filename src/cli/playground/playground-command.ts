@@ -4,9 +4,9 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { isatty } from "node:tty";
 import { Command } from "commander";
 import { readRun } from "../../base/run-file.js";
-import { integerFlag } from "../client/request-commands.js";
+import { stopAsked } from "../daemon/signals.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { stopAsked } from "../serve/signals.js";
+import { integerFlag } from "../format/go-numbers.js";
 import { pageWith, servePage } from "./page-server.js";
 
 const MAX_PORT = 65_535;

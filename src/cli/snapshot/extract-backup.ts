@@ -11,9 +11,9 @@ import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/forma
 import { withMemberBackup } from "../../server/backup/back-up-member.js";
 import { isBolt } from "../../server/backup/bolt-file.js";
 import { type Extracted, extractSnapshot } from "../../server/backup/extract-snapshot.js";
-import { StageLine } from "../client/stage-line.js";
 import { CommandFailed } from "../failures.js";
 import { counted } from "../format/counted.js";
+import { StageLine } from "../format/stage-line.js";
 import { etcdNeeds } from "./etcd-needs.js";
 import { isOfSql, saveFromDirectory } from "./save-backup.js";
 

@@ -25,7 +25,7 @@ import { type Span, spansOf } from "../../library/node/rewind/spans.js";
 import type { Mark } from "../../library/replica/state/timeline.js";
 import { UsageError } from "../failures.js";
 import { counted } from "../format/counted.js";
-import { checkedPlace, identityOption, mended, readingOf, warnOnce } from "./backup-source.js";
+import { checkedPlace, identityOption, mended, readingOf, warnOnce } from "../stored/backup-source.js";
 import type { Product } from "./products.js";
 import { productOfBackup, productOfDirectory } from "./products.js";
 import { MOMENT_HELP, momentFlag } from "./rewind-command.js";

@@ -9,8 +9,8 @@ import { chunksOf } from "../../library/node/backup/local-files.js";
 import { checkSnapshotFile } from "../../library/node/embedded-backups.js";
 import { withBackupStream } from "../../library/node/rewind/backup-stream.js";
 import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/format.js";
+import type { Format } from "../etcd/print/formats.js";
 import { renderTable } from "../format/text-table.js";
-import type { Format } from "../print/formats.js";
 import { productOfBackup, SERVER } from "./products.js";
 
 /** Verifies the file. Null if it is not the backup of a library. */

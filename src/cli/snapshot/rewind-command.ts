@@ -3,18 +3,14 @@
 import { Command } from "commander";
 import { assert } from "../../base/assert.js";
 import { shellWord } from "../../base/shell-words.js";
-import type { Moment } from "../../library/node/rewind/moment.js";
-import { parseMoment, pointText } from "../../library/node/rewind/moment.js";
-import type { Rewound } from "../../library/node/rewind/rewinding.js";
-import { rewindTo } from "../../library/node/rewind/rewinding.js";
-import type { Source } from "../../library/node/rewind/source.js";
-import { sourceOf, withBackupAt } from "../../library/node/rewind/source.js";
+import { type Moment, parseMoment, pointText } from "../../library/node/rewind/moment.js";
+import { type Rewound, rewindTo } from "../../library/node/rewind/rewinding.js";
+import { type Source, sourceOf, withBackupAt } from "../../library/node/rewind/source.js";
 import { revisionAt, safeBump } from "../../server/backup/rewound-store.js";
-import { parseInteger } from "../client/go-numbers.js";
-import { integerFlag } from "../client/request-commands.js";
-import { StageLine } from "../client/stage-line.js";
 import { UsageError } from "../failures.js";
-import { checkedPlace, identityOption, mended, readingOf } from "./backup-source.js";
+import { integerFlag, parseInteger } from "../format/go-numbers.js";
+import { StageLine } from "../format/stage-line.js";
+import { checkedPlace, identityOption, mended, readingOf } from "../stored/backup-source.js";
 import { productOfBackup, productOfDirectory } from "./products.js";
 
 export const MOMENT_HELP = `

@@ -5,7 +5,7 @@ import { saveSurvivor } from "../../library/node/rewind/save-survivor.js";
 import { backUpMember, type MemberBackup } from "../../server/backup/back-up-member.js";
 import { writeBackup } from "../../server/backup/write-backup.js";
 import { MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
-import { type ClientFlags, withConnection } from "../client/session.js";
+import { type ClientFlags, withConnection } from "../etcd/client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { sqlProductOf } from "./products.js";
 

@@ -17,17 +17,18 @@ import { seriesOfBackup } from "../../server/backup/backup-origin.js";
 import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
 import { restoreBackup, restoredSumOf } from "../../server/backup/restore-backup.js";
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
-import { integerFlag } from "../client/request-commands.js";
-import { type ClientFlags, print } from "../client/session.js";
 import { copyBackCommand } from "../copy-back/copy-back-command.js";
+import { joinRecipients, recipientsOf } from "../daemon/backup-settings.js";
+import type { Given } from "../daemon/settings.js";
+import { type ClientFlags, print } from "../etcd/client/session.js";
+import type { Format } from "../etcd/print/formats.js";
+import { numberedPeers } from "../etcd/serve/peer-urls.js";
+import { type Identity, identityOf, witnessOf } from "../etcd/serve/serve-plan.js";
+import type { SettingName, Settings } from "../etcd/serve/settings.js";
 import { CommandFailed, UsageError } from "../failures.js";
+import { integerFlag } from "../format/go-numbers.js";
 import { renderTable } from "../format/text-table.js";
 import { directoryAt } from "../offline/directory-argument.js";
-import type { Format } from "../print/formats.js";
-import { joinRecipients, recipientsOf } from "../serve/backup-settings.js";
-import { numberedPeers } from "../serve/peer-urls.js";
-import { type Identity, identityOf, witnessOf } from "../serve/serve-plan.js";
-import type { Given, SettingName, Settings } from "../serve/settings.js";
 import {
   checkedPlace,
   identityOption,
@@ -36,7 +37,7 @@ import {
   SOURCE_HELP,
   warnOnce,
   withSource,
-} from "./backup-source.js";
+} from "../stored/backup-source.js";
 import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
 import { historyCommand } from "./history-command.js";
 import { libraryStatusText } from "./library-status.js";

@@ -16,8 +16,8 @@ import { parseBackupName } from "../../library/node/backup/names.js";
 import { refuseIfLogIsNewer } from "../../library/node/rewind/newer-log.js";
 import { IDENTITY_NAME } from "../../library/wal/open-log.js";
 import { CommandFailed } from "../failures.js";
-import { hasData } from "../serve/data-dir-failure.js";
-import { checkedPlace, mended, warnOnce, withSource } from "../snapshot/backup-source.js";
+import { checkedPlace, mended, warnOnce, withSource } from "../stored/backup-source.js";
+import { hasData } from "../stored/data-dir-failure.js";
 
 export async function restore(command: Command, backup: string, dataDir: string): Promise<void> {
   if (await hasData(dataDir))

@@ -1,8 +1,8 @@
 // `synod sql`: the shell, the server and the restore of a database. Each is loaded only when it runs.
 import { Command, Option } from "commander";
+import { joinRecipients } from "../daemon/backup-settings.js";
 import { UsageError } from "../failures.js";
-import { joinRecipients } from "../serve/backup-settings.js";
-import { identityOption, SOURCE_HELP } from "../snapshot/backup-source.js";
+import { identityOption, SOURCE_HELP } from "../stored/backup-source.js";
 import { givenSettings, SQL_SETTINGS, STANDARD_DATA_DIR } from "./server/settings.js";
 import { DOT_COMMANDS_HELP } from "./shell/dot-commands.js";
 

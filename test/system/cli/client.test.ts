@@ -6,8 +6,8 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { test } from "node:test";
 import { promisify } from "node:util";
-import { nextCommand } from "../../../src/cli/client/next-command.js";
-import { STANDARD_ENDPOINT } from "../../../src/cli/client/session.js";
+import { nextCommand } from "../../../src/cli/etcd/client/next-command.js";
+import { STANDARD_ENDPOINT } from "../../../src/cli/etcd/client/session.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { run } from "../../support/member-cluster.js";
 

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "node:test";
 import { promisify } from "node:util";
 import ffi from "ffi-rs";
-import { Systemd } from "../../../src/cli/serve/systemd.js";
+import { Systemd } from "../../../src/cli/daemon/systemd.js";
 import { PROGRAM } from "../../support/checkout.js";
 import { freePorts } from "../../support/free-port.js";
 import { start } from "../../support/process.js";

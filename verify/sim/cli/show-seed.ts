@@ -1,7 +1,7 @@
 // `npm run sim -- --show`: serves the playground's page with the end of a run.
 
+import { stopAsked } from "../../../src/cli/daemon/signals.js";
 import { pageWith, servePage } from "../../../src/cli/playground/page-server.js";
-import { stopAsked } from "../../../src/cli/serve/signals.js";
 import type { SimTrace, TraceLine } from "../../../src/playground/model/trace.js";
 import { inScenario, type Scenario } from "../../scenario.js";
 import { drawSchedule } from "../runs/draw-schedule.js";

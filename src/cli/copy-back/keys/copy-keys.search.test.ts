@@ -12,7 +12,7 @@ import { KvMachine } from "../../../server/kv/machine.js";
 import { MemoryRecordStore } from "../../../server/kv/records/memory-record-store.js";
 import { compact, del, put, range, text } from "../../../server/kv/requests/requests-for-tests.js";
 import { KVDefinition, type TxnRequest } from "../../../transport/proto/gen/rpc.js";
-import { Connection } from "../../client/connection.js";
+import { Connection } from "../../etcd/client/connection.js";
 import { countOf } from "../report.js";
 import { type Cluster, copyKeys } from "./copy-keys.js";
 

@@ -7,7 +7,7 @@ import {
   KVDefinition,
   TxnRequest,
 } from "../../../transport/proto/gen/rpc.js";
-import type { Connection } from "../../client/connection.js";
+import type { Connection } from "../../etcd/client/connection.js";
 import { CommandFailed } from "../../failures.js";
 import { counted } from "../../format/counted.js";
 import { quote } from "../../format/go-quote.js";

@@ -6,14 +6,19 @@ import { MAX_TIMER_MS } from "../../../base/timer-limit.js";
 import { CONFIRMED_FOR_MS } from "../../../database/client/router.js";
 import type { DatabaseOptions } from "../../../database/program/api.js";
 import type { DrainTimes } from "../../../sql/api/port.js";
+import { planBackups } from "../../daemon/backup-settings.js";
+import {
+  checkTrust,
+  hostsOf,
+  replaceAfterOf,
+  STANDARD_PORT,
+  sizeOf,
+} from "../../daemon/discovery-settings.js";
+import type { AllSettings, Given } from "../../daemon/settings.js";
+import { planTls, type TlsPlan } from "../../daemon/tls-plan.js";
+import { type HostUrl, listenAddress, parseUrl, refuseWildcard } from "../../daemon/urls.js";
 import { UsageError } from "../../failures.js";
 import { parseDuration } from "../../format/go-duration.js";
-import { planBackups } from "../../serve/backup-settings.js";
-import { checkTrust, hostsOf, replaceAfterOf, STANDARD_PORT, sizeOf } from "../../serve/discovery-start.js";
-import type { Given } from "../../serve/settings.js";
-import type { AllSettings } from "../../serve/settings-sources.js";
-import { planTls, type TlsPlan } from "../../serve/tls-plan.js";
-import { type HostUrl, listenHost, parseUrl, refuseWildcard } from "../../serve/urls.js";
 import { CLIENT_SETTINGS, type Environment, strayVariables } from "../../variables.js";
 import { orStandard, SQL_SETTINGS } from "./settings.js";
 import { hasPeerTls, type StoredReplica, standInOptions } from "./stand-in.js";
@@ -148,10 +153,6 @@ function advertisedUrl(settings: AllSettings, clientUrl: HostUrl): string | unde
   if (clientUrl.isSecure && !url.isSecure)
     throw new UsageError("--advertise-client-urls must use https://, as --listen-client-urls does");
   return url.text;
-}
-
-export function listenAddress(url: HostUrl): string {
-  return hostPortText({ host: listenHost(url), port: url.port });
 }
 
 function optionalUrl(settings: AllSettings, name: string): HostUrl | undefined {

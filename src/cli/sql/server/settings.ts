@@ -1,58 +1,59 @@
 // The settings of `synod sql serve`. Those that `synod serve` has too have the same names and variables.
+
 import type { Command } from "commander";
-import { type Given, SETTINGS, type Setting, type SettingName } from "../../serve/settings.js";
-import { type AllSettings, variablesOf } from "../../serve/settings-sources.js";
+import { type AllSettings, type Given, type Setting, setting, variablesOf } from "../../daemon/settings.js";
+import { SHARED_SETTINGS, type SharedName } from "../../daemon/shared-settings.js";
 
 export const STANDARD_DATA_DIR = "sql.synod";
 
-function own(name: string, placeholder: string, description: string, standard = ""): Setting {
-  return { name, placeholder, description, standard };
-}
-
-function shared(name: SettingName): Setting {
-  const setting = SETTINGS.find((one) => one.name === name)!;
-  return { ...setting, description: setting.description.replaceAll("member", "replica") };
+function shared(name: SharedName): Setting {
+  const found = SHARED_SETTINGS.find((one) => one.name === name)!;
+  return { ...found, description: found.description.replaceAll("member", "replica") };
 }
 
 export const SQL_SETTINGS: readonly Setting[] = [
-  own("data-dir", "dir", "data directory", STANDARD_DATA_DIR),
-  own(
+  setting("data-dir", "dir", "data directory", STANDARD_DATA_DIR),
+  setting(
     "stand-in",
     "dir",
     "instead of --data-dir: run a stopped application's replica from its data directory",
   ),
-  own("token-file", "file", "file with the client tokens, one per line; reloaded when it changes"),
-  own("admin-token-file", "file", "file with the token for synod admin, instead of SYNOD_ADMIN_TOKEN"),
-  own("listen-client-urls", "url", "URL to listen on for clients", "http://localhost:8080"),
-  own(
+  setting("token-file", "file", "file with the client tokens, one per line; reloaded when it changes"),
+  setting("admin-token-file", "file", "file with the token for synod admin, instead of SYNOD_ADMIN_TOKEN"),
+  setting("listen-client-urls", "url", "URL to listen on for clients", "http://localhost:8080"),
+  setting(
     "advertise-client-urls",
     "url",
     "behind a load balancer: the URL at which clients reach this replica directly, for interactive transactions",
   ),
-  own("listen-metrics-urls", "url", "URL that serves health checks, metrics and status, without a token"),
+  setting("listen-metrics-urls", "url", "URL that serves health checks, metrics and status, without a token"),
   shared("cert-file"),
   shared("key-file"),
-  own(
+  setting(
     "discover",
     "hosts",
     "a DNS name or addresses at which the replicas find each other; the default port is 2380",
   ),
   shared("cluster-size"),
   shared("replace-after"),
-  own("name", "name", "with --discover: name of this replica (default: the host name)"),
-  own(
+  setting("name", "name", "with --discover: name of this replica (default: the host name)"),
+  setting(
     "initial-advertise-peer-urls",
     "url",
     "URL that other replicas use to reach this replica (default: its listen URL)",
   ),
-  own(
+  setting(
     "listen-peer-urls",
     "url",
     "URL to listen on for the other replicas (default: the advertised one, or all addresses)",
   ),
   shared("peer-secret-file"),
   shared("peer-secret"),
-  own("peer-cert-file", "file", "certificate for connections between replicas, instead of a shared secret"),
+  setting(
+    "peer-cert-file",
+    "file",
+    "certificate for connections between replicas, instead of a shared secret",
+  ),
   shared("peer-key-file"),
   shared("peer-trusted-ca-file"),
   shared("backup-dir"),
@@ -60,23 +61,23 @@ export const SQL_SETTINGS: readonly Setting[] = [
   shared("backup-keep"),
   shared("backup-log-interval"),
   shared("backup-recipient"),
-  own("busy-timeout", "duration", "how long a writer waits for the write lock", "15s"),
-  own("idle-transaction-timeout", "duration", "how long a read-write transaction may be idle", "5s"),
-  own("statement-timeout", "duration", "how long a statement may run, including in a migration", "30s"),
-  own("slow-statement-time", "duration", "log statements that take at least this long", "1s"),
-  own(
+  setting("busy-timeout", "duration", "how long a writer waits for the write lock", "15s"),
+  setting("idle-transaction-timeout", "duration", "how long a read-write transaction may be idle", "5s"),
+  setting("statement-timeout", "duration", "how long a statement may run, including in a migration", "30s"),
+  setting("slow-statement-time", "duration", "log statements that take at least this long", "1s"),
+  setting(
     "double-quoted-text",
     "boolean",
     "treat a double-quoted word as a string literal if it matches no column",
     "false",
   ),
-  own("max-streams", "number", "maximum number of open requests and transactions per token", "1000"),
-  own(
+  setting("max-streams", "number", "maximum number of open requests and transactions per token", "1000"),
+  setting(
     "shutdown-delay",
     "duration",
     "how long to keep serving requests after SIGTERM, while /readyz fails (default: 2s with --discover, otherwise 0s)",
   ),
-  own(
+  setting(
     "shutdown-timeout",
     "duration",
     "how long open transactions have to finish after --shutdown-delay",

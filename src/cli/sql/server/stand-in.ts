@@ -10,8 +10,8 @@ import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { readStored } from "../../../library/wal/identity.js";
 import { IDENTITY_NAME } from "../../../library/wal/open-log.js";
 import type { KnownCluster } from "../../../library/wal/ownership.js";
+import type { AllSettings } from "../../daemon/settings.js";
 import { UsageError } from "../../failures.js";
-import type { AllSettings } from "../../serve/settings-sources.js";
 
 export interface StoredReplica extends KnownCluster {
   readonly id: number;

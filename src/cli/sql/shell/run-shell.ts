@@ -8,7 +8,7 @@ import { printableLine } from "../../../base/printable.js";
 import { withTemporaryFile } from "../../../library/node/backup/local-files.js";
 import { asUtf8 } from "../../../transport/tls/as-utf8.js";
 import { CommandFailed, UsageError } from "../../failures.js";
-import { isDataDirectory } from "../../snapshot/backup-source.js";
+import { isDataDirectory } from "../../stored/backup-source.js";
 import { givenSettings } from "../server/settings.js";
 import { readToken } from "../token.js";
 import { ShellError } from "./answers.js";

@@ -1,4 +1,4 @@
-// What the library's options lead to, with each directory and reply. The server's are tested in `cli/serve/`.
+// What the library's options lead to, with each directory and reply. The server's are tested in `cli/etcd/serve/`.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { genesisOf, MEMBERS } from "../../../../test/support/trial-start.js";
