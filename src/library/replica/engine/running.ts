@@ -116,6 +116,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.preferred = this.#makePreferredLeader();
     this.slowPeers = this.#makeSlowPeers();
     this.time = this.#makeTimekeeper();
+    this.#path.subscribe(() => this.time.onExecuted());
     this.#version = opened.version();
     this.#followRoster();
 

@@ -61,12 +61,13 @@ export interface ClockAlarm {
 
 export class ClusterClock {
   readonly #ports: ClusterClockPorts;
-  readonly #readings = new Map<ReplicaId, Reading>();
+  #readings = new Map<ReplicaId, Reading>();
   #askedAllAt = 0;
   /** As of the last comparison. */
   #own: Offset = Number.NaN;
   #correctionMs = 0;
   #hasMajority = false;
+  /** The latest time that the state has had since the last call of `now`. */
   #stateTime = 0;
   #isKnown = false;
   /** Null unless it has been started and not stopped. */
@@ -102,6 +103,11 @@ export class ClusterClock {
     return wall + this.#correctionMs;
   }
 
+  /** Without this, `now` would miss a time that has gone ahead and been reset between two of its calls. */
+  onExecuted(): void {
+    this.#stateTime = Math.max(this.#stateTime, this.#ports.stateTime());
+  }
+
   /** What `now` adds to the own time of day. */
   get correctionMs(): number {
     return this.#correctionMs;
@@ -115,7 +121,7 @@ export class ClusterClock {
 
   /** The other clocks may just have been corrected, and an old reading would move the time ahead again. */
   startOver(): void {
-    this.#readings.clear();
+    this.#readings = new Map();
     this.askAll();
   }
 
@@ -141,10 +147,12 @@ export class ClusterClock {
     const { clock, questions, onBroken } = this.#ports;
     const askedAt = clock.now();
     const own = clock.wallNow() - askedAt;
+    // An answer that arrives after `startOver` goes into the discarded map.
+    const readings = this.#readings;
     const onAnswer = (answer: Uint8Array): void => {
       const time = decodeTime(answer);
       if (!Number.isFinite(time) || this.#stopComparing === null) return;
-      this.#readings.set(peer, { least: time - clock.now(), most: time - askedAt, own });
+      readings.set(peer, { least: time - clock.now(), most: time - askedAt, own });
       this.#compare();
     };
     questions

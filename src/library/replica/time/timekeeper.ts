@@ -78,6 +78,11 @@ export class Timekeeper {
     this.#clock.askAll();
   }
 
+  /** Call this when the state may have changed. */
+  onExecuted(): void {
+    this.#clock.onExecuted();
+  }
+
   /** Call this before `reset`, and wait until `isReady`. */
   startOver(): void {
     this.#clock.startOver();
