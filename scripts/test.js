@@ -48,7 +48,7 @@ const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part
 
 /** Tests with these words in their path need `node:sqlite`. For those in src/, another driver will do. */
 const canRun = (file) =>
-  !/sqlite|drizzle|objects|wallets/.test(file) ||
+  !/sqlite|drizzle|objects|wallets|products/.test(file) ||
   HAS_SQLITE ||
   (process.env.TEST_SQLITE_DRIVER !== undefined && /src\/(sqlite|drizzle|objects)\//.test(file));
 

@@ -100,7 +100,7 @@ export async function rewind<Command, Result, Query, Answer>(
     source,
     moment,
     to,
-    formOf: async () => ({ open }),
+    formOf: async () => ({ open, file: null }),
     timeOf: timeOfStamped,
     dataDirOption: "the option dataDir",
     onProgress: (_, share) => onProgress?.(share),

@@ -14,15 +14,16 @@ import {
 import { join } from "node:path";
 import { before, test } from "node:test";
 import { NodeDisk } from "../../src/library/node/directory/node-disk.js";
+import { saveSurvivor, withSurvivorBackup } from "../../src/library/offline/save-survivor.js";
 import { writeFence } from "../../src/library/replica/health/fence-file.js";
 import { ballotOf } from "../../src/paxos/terms/ballot.js";
 import { encodeBatch } from "../../src/paxos/terms/value.js";
-import { backUpMember, withMemberBackup } from "../../src/server/backup/back-up-member.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { encodeCommand } from "../../src/server/kv/requests/codec.js";
 import { compact, put, range } from "../../src/server/kv/requests/requests-for-tests.js";
 import { LmdbRecordStore } from "../../src/server/lmdb/record-store.js";
+import { SERVER } from "../../src/server/product.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { chosen, vote, WalLife } from "../support/wal-life.js";
 import { copyGolden } from "./golden-disk.js";
@@ -86,7 +87,7 @@ test("everything up to the first slot without a vote counts, with the value of t
   ]);
   const before = fingerprint(dataDir);
   const file = join(scratch, "accepted.snap");
-  assert.deepEqual(await backUpMember(dataDir, file), { slot: slot + 3, chosenUpTo: slot + 1 });
+  assert.deepEqual(await saveSurvivor(dataDir, SERVER, file), { slot: slot + 3, chosenUpTo: slot + 1 });
   assert.deepEqual(await contentOf(file), { key: "value", known: "chosen", new: "2" });
   assert.deepEqual(fingerprint(dataDir), before);
 });
@@ -108,18 +109,20 @@ test("members restored from a directory, and from its backup, form one cluster",
   const restore = (file: string, replica: number) =>
     restoreBackup({ file, dataDir: join(scratch, `new-${replica}`), token: "new", members, replica });
   const file = join(scratch, "source.snap");
-  await backUpMember(dataDir, file);
+  await saveSurvivor(dataDir, SERVER, file);
   const fromFile = await restore(file, 1);
-  const fromDirectory = await withMemberBackup(dataDir, (temporary) => restore(temporary, 2));
+  const fromDirectory = await withSurvivorBackup(dataDir, SERVER, (temporary) => restore(temporary, 2));
   assert.equal(fromDirectory.clusterId, fromFile.clusterId);
-  await withMemberBackup(dataDir, async (again) => assert.deepEqual(readFileSync(again), readFileSync(file)));
+  await withSurvivorBackup(dataDir, SERVER, async (again) =>
+    assert.deepEqual(readFileSync(again), readFileSync(file)),
+  );
 });
 
 /** Returns why the directory cannot be backed up. */
 async function refusalOf(dataDir: string): Promise<string> {
   const before = fingerprint(dataDir);
   const file = join(scratch, "refused.snap");
-  const { message } = await backUpMember(dataDir, file).then(
+  const { message } = await saveSurvivor(dataDir, SERVER, file).then(
     () => assert.fail("it is backed up"),
     (error: Error) => error,
   );
@@ -136,11 +139,11 @@ test("a directory that is in use is refused", async () => {
   const replica = replicaOn(dataDir);
   await replica.ready();
   assert.match(
-    await backUpMember(dataDir, join(scratch, "x")).then(String, String),
+    await saveSurvivor(dataDir, SERVER, join(scratch, "x")).then(String, String),
     /running is in use by another replica in this process: close it/,
   );
   await replica.close();
-  await backUpMember(dataDir, join(scratch, "x"));
+  await saveSurvivor(dataDir, SERVER, join(scratch, "x"));
 });
 
 test("a damaged directory is refused with a sentence", async () => {

@@ -15,7 +15,9 @@ import {
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { before, test } from "node:test";
+import { inspectAnyDirectory } from "../../src/cli/offline/products.js";
 import { createReplica } from "../../src/index.js";
+import { PLACES } from "../../src/library/offline/restored-directory.js";
 import { SnapshotFiles } from "../../src/library/replica/snapshots/files.js";
 import { decodeMeta } from "../../src/library/replica/state/meta.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
@@ -25,8 +27,7 @@ import { clusterIdOf, defaultConfig, restoredConfig } from "../../src/paxos/clus
 import { Sessions } from "../../src/paxos/cluster/sessions.js";
 import { replicaOf, roundOf } from "../../src/paxos/terms/ballot.js";
 import { checkBackup } from "../../src/server/backup/backup-file.js";
-import { PLACES, restoreBackup } from "../../src/server/backup/restore-backup.js";
-import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
+import { restoreBackup } from "../../src/server/backup/restore-backup.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { backupPieces, decodeTrailer, encodeTrailer } from "../../src/server/kv/persistence/backup-format.js";
 import { MemoryRecordStore } from "../../src/server/kv/records/memory-record-store.js";
@@ -97,7 +98,7 @@ const options = (dataDir: string, more = {}) => ({
 test("a restored directory has the state, its slot, and no vote", async () => {
   const { backup, clusterId } = await restoreBackup(options("good"));
   assert.equal(clusterId, clusterIdOf(restoredConfig(defaultConfig("new", members), backup.sum)));
-  const found = await inspectDirectory(join(scratch, "good"), true);
+  const found = await inspectAnyDirectory(join(scratch, "good"), true);
   assert.deepEqual([found.findings, found.notes, found.leftOver], [[], [], []]);
   const { identity, state, log, genesis } = found;
   const { clusterId: id, replica, incarnation, restored } = identity!;
@@ -278,7 +279,7 @@ for (const [when, placed, unmade] of DEATHS) {
     const dataDir = await killedRestore(`killed-${placed}-${unmade.length}`, placed, unmade, own);
     const before = readdirSync(dataDir, { recursive: true });
     assert.match(await startOn(dataDir, port), UNFINISHED);
-    const { findings } = await inspectDirectory(dataDir, true);
+    const { findings } = await inspectAnyDirectory(dataDir, true);
     assert.deepEqual(
       findings.map(({ file }) => file),
       ["restoring"],
@@ -298,7 +299,7 @@ test("a restore that is killed after one or all promise files have their names i
     const dataDir = await killedRestore(`whole-${placed}`, placed, [], own);
     await assert.rejects(restoreBackup({ ...options("", own), dataDir }), /already contains data/);
     assert.equal(await startOn(dataDir, port), "revision 7");
-    const { findings, leftOver } = await inspectDirectory(dataDir, true);
+    const { findings, leftOver } = await inspectAnyDirectory(dataDir, true);
     assert.deepEqual(
       [findings, leftOver.map(({ file, text }) => `${file}: ${text}`)],
       [[], ["restoring: left by a restore that was interrupted at its very end; you may delete it"]],
@@ -319,7 +320,7 @@ test("a restore that is killed after one or all promise files have their names i
 test("a member that was started on half a restore, and a directory that only has a similar name", async () => {
   const dataDir = await killedRestore("started", 0, [], {});
   renameSync(join(dataDir, "restoring", PROMISE_NAMES[0]), join(dataDir, PROMISE_NAMES[0]));
-  const { findings } = await inspectDirectory(dataDir, true);
+  const { findings } = await inspectAnyDirectory(dataDir, true);
   assert.match(findings[0]!.text, /was interrupted, and a member was started here anyway/);
   await assert.rejects(restoreBackup({ ...options(""), dataDir }), /already contains data/);
   mkdirSync(join(scratch, "mine", "restoring", "photos"), { recursive: true });

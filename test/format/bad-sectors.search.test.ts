@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { inspectAnyDirectory } from "../../src/cli/offline/products.js";
 import { checkBackup } from "../../src/server/backup/backup-file.js";
-import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { withBadSector } from "../support/bad-sector.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { copyGolden, GOLDEN } from "./golden-disk.js";
@@ -14,7 +14,7 @@ import { writeStore } from "./store.js";
 test("each unreadable sector is reported with its meaning, and the rest is still inspected", async () => {
   const bad = async (golden: string, file: string, from: number, to: number, times?: number) => {
     const directory = copyGolden(golden, join(scratchFolder(), "data"));
-    const look = () => inspectDirectory(directory, true);
+    const look = () => inspectAnyDirectory(directory, true);
     const found = await withBadSector(join(directory, file), [from, to], look, times);
     const told = found.findings.map(({ file, offset, text }) => `${file} ${offset}: ${text.split(";")[0]}`);
     return { told, log: found.log };
@@ -50,7 +50,7 @@ test("in the store: its data, its damage mark and the mark of its scrub", async 
   const place = (name: string) => join(directory, "store", name);
   writeFileSync(place("mark"), '{"state":"young","deaths":1,"reason":""}');
   writeFileSync(place("scrub"), "1");
-  const look = () => inspectDirectory(directory, true);
+  const look = () => inspectAnyDirectory(directory, true);
   const good = await look();
   const bad = async (name: string, from: number, to: number, times?: number) => {
     const { findings, notes, state } = await withBadSector(place(name), [from, to], look, times);

@@ -7,8 +7,8 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { checkMachine } from "../../src/cli/etcd/serve/preflight.js";
 import { planServe } from "../../src/cli/etcd/serve/serve-plan.js";
+import { inspectAnyDirectory } from "../../src/cli/offline/products.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
-import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { messageForOperator } from "../../src/server/wording.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { GOLDEN } from "./golden-disk.js";
@@ -67,7 +67,7 @@ for (const [what, lay] of Object.entries(HARMLESS)) {
       const theirs = fingerprint(dataDir);
       assert.match((await preflight(dataDir, "existing")) ?? "", /has no data for default/);
       assert.equal(await preflight(dataDir, "new"), null);
-      await assert.rejects(inspectDirectory(dataDir, true), /contains no data of Synod/);
+      await assert.rejects(inspectAnyDirectory(dataDir, true), /contains no data of Synod/);
       await begin(dataDir);
       const now = new Set(fingerprint(dataDir));
       assert.deepEqual(
@@ -75,7 +75,7 @@ for (const [what, lay] of Object.entries(HARMLESS)) {
         [],
       );
       assert.equal(await preflight(dataDir, "existing"), null);
-      assert.deepEqual((await inspectDirectory(dataDir, true)).findings, []);
+      assert.deepEqual((await inspectAnyDirectory(dataDir, true)).findings, []);
     }
   });
 }
@@ -101,7 +101,7 @@ for (const [system, name] of OTHERS) {
     for (const state of ["new", "existing"] as const) {
       assert.match((await preflight(dataDir, state)) ?? "", sentence);
     }
-    for (const attempt of [() => restore(dataDir), () => inspectDirectory(dataDir, false)])
+    for (const attempt of [() => restore(dataDir), () => inspectAnyDirectory(dataDir, false)])
       await assert.rejects(attempt, (error: Error) => sentence.test(messageForOperator(error)));
     assert.deepEqual(fingerprint(dataDir), before);
   });

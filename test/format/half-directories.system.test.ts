@@ -5,12 +5,12 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { inspectAnyDirectory } from "../../src/cli/offline/products.js";
 import { createReplica } from "../../src/index.js";
 import { NodeDisk } from "../../src/library/node/directory/node-disk.js";
 import { IF_LOST } from "../../src/library/wal/data-directory-error.js";
 import { makeRestored } from "../../src/library/wal/identity.js";
 import { decodePromise, encodePromise } from "../../src/library/wal/promise-file.js";
-import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { put } from "../../src/server/kv/requests/requests-for-tests.js";
 import { openKv } from "../../src/server/lmdb/kv-opening.js";
@@ -85,7 +85,7 @@ test("if only the store of a member is left, it is refused and not changed, and 
   const files = fingerprint(dataDir);
   // With three members as well: each would begin the cluster with a different state.
   for (const members of [1, 3]) assert.equal(await refusal(dataDir, { members }), ANONYMOUS("store"));
-  const { findings } = await inspectDirectory(dataDir, true);
+  const { findings } = await inspectAnyDirectory(dataDir, true);
   assert.deepEqual(
     findings.map(({ file }) => file),
     ["identity", "log"],
@@ -146,7 +146,7 @@ test("the state of a custom machine is refused without an identity, wherever it 
 
 /** Offline inspection reports no loss. */
 async function assertBegun(dataDir: string): Promise<void> {
-  const { findings, notes } = await inspectDirectory(dataDir, true);
+  const { findings, notes } = await inspectAnyDirectory(dataDir, true);
   assert.deepEqual(findings, []);
   assert.match(
     notes.map(({ file, text }) => `${file}: ${text}`).join(),

@@ -5,11 +5,12 @@ import { createHash } from "node:crypto";
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { inspectAnyDirectory } from "../../src/cli/offline/products.js";
 import { lockDirectory } from "../../src/library/node/directory/directory-lock.js";
 import { NodeDisk } from "../../src/library/node/directory/node-disk.js";
+import type { Inspection } from "../../src/library/offline/inspection.js";
 import { writeFence } from "../../src/library/replica/health/fence-file.js";
 import type { MemoryDisk } from "../../src/library/wal/memory-disk.js";
-import { type Inspection, inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { ask } from "../../src/server/inspect/inspect-store.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { SEAL_BYTES, sealedCopy } from "../../src/server/kv/records/record-store.js";
@@ -41,7 +42,7 @@ async function inspected(name: string, harm: (directory: string) => unknown = ()
   await harm(directory);
   const before = fingerprint(directory);
   try {
-    return await inspectDirectory(directory, true);
+    return await inspectAnyDirectory(directory, true);
   } finally {
     assert.deepEqual(fingerprint(directory), before);
   }
@@ -113,7 +114,7 @@ for (const name of ["compacted", "killed"]) {
         disk.put(file, new Uint8Array(harmed));
         if ((await readOrRefusal(disk)) === asItIs) continue;
         writeFileSync(join(directory, file), harmed);
-        const found = await inspectDirectory(directory, true);
+        const found = await inspectAnyDirectory(directory, true);
         assert.ok(found.findings.length > 0, `${file}, byte ${at}`);
         told += 1;
       }
@@ -384,15 +385,15 @@ test("left-over files are named, and so are files that do not belong to Synod", 
 test("a directory in use, an empty one, and a parent directory", async () => {
   const scratch = scratchFolder();
   const directory = copyGolden("compacted", join(scratch, "data"));
-  await assert.rejects(inspectDirectory(scratch, true), {
+  await assert.rejects(inspectAnyDirectory(scratch, true), {
     code: "DATA_DIRECTORY",
     message: /contains no data of Synod.*; there is one in .*data$/,
   });
   const lock = await lockDirectory(directory);
   await assert.rejects(
-    inspectDirectory(directory, true),
+    inspectAnyDirectory(directory, true),
     /in use by another replica in this process: close it/,
   );
   await lock.release();
-  assert.deepEqual((await inspectDirectory(directory, true)).findings, []);
+  assert.deepEqual((await inspectAnyDirectory(directory, true)).findings, []);
 });

@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { inspectAnyDirectory } from "../../src/cli/offline/products.js";
 import type { Replica } from "../../src/library/replica/replica.js";
 import type { ClusterMember } from "../../src/paxos/cluster/genesis.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
-import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { put, text } from "../../src/server/kv/requests/requests-for-tests.js";
 import { MEMBER } from "../../src/server/kv/state/accounts.js";
 import { callGateway, logIn, postToGateway, ROOT } from "../support/gateway-calls.js";
@@ -107,7 +107,7 @@ async function assertRemembersAnswer(replica: KvReplica): Promise<void> {
 }
 
 async function assertSound(directory: string): Promise<void> {
-  const { findings } = await inspectDirectory(directory, true);
+  const { findings } = await inspectAnyDirectory(directory, true);
   assert.deepEqual(findings, []);
 }
 
@@ -130,7 +130,7 @@ for (const [version, name] of [
     });
     // From now on, 0.1.0 refuses it, because it would misread what this release may have written.
     for (const directory of cluster.directories) {
-      assert.equal((await inspectDirectory(directory, false)).identity!.format, 2);
+      assert.equal((await inspectAnyDirectory(directory, false)).identity!.format, 2);
     }
   });
 
@@ -153,7 +153,7 @@ for (const [version, name] of [
 test("a cluster of 0.1.0 whose members have moved since can be opened completely, and keeps its id", async () => {
   const scratch = scratchFolder();
   const { directories } = unpacked(scratch, "0.1.0", "three");
-  const { identity } = await inspectDirectory(directories[0]!, false);
+  const { identity } = await inspectAnyDirectory(directories[0]!, false);
   const members = numbered(["10.0.0.1:1", "10.0.0.2:1", "10.0.0.3:1"]);
   await withMembers(
     { members, directories, machine: (path) => kvMachine(path, false, []) },

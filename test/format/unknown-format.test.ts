@@ -8,9 +8,9 @@ import { test } from "node:test";
 import { ByteReader } from "../../src/base/bytes.js";
 import { crc32 } from "../../src/base/crc32.js";
 import { sha256 } from "../../src/base/sha256.js";
+import { inspectAnyDirectory } from "../../src/cli/offline/products.js";
 import { decodeFirstSector, encodeFirstSector, SECTOR } from "../../src/library/replica/snapshots/format.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
-import { inspectDirectory } from "../../src/server/inspect/inspect-directory.js";
 import { KvMachine } from "../../src/server/kv/machine.js";
 import { encodeHeaderFrame, framesOf } from "../../src/server/kv/persistence/snapshot.js";
 import { SEAL_BYTES, sealedCopy } from "../../src/server/kv/records/record-store.js";
@@ -134,7 +134,7 @@ test("a store file written by another version of LMDB is reported as such, not a
   const bytes = readFileSync(path);
   for (const page of [0, 4096]) bytes.writeUInt32LE(3, page + 28);
   writeFileSync(path, bytes);
-  const told = (await inspectDirectory(directory, true)).findings.filter(({ file }) => /store/.test(file));
+  const told = (await inspectAnyDirectory(directory, true)).findings.filter(({ file }) => /store/.test(file));
   const sentence =
     "the file of the store has lmdb format 3, but this version supports 2: start a version that supports it";
   assert.deepEqual(told, [{ file: join("store", "data.mdb"), offset: null, text: sentence }]);

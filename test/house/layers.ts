@@ -31,7 +31,7 @@ const IN_ANY_COMMAND =
 export const LAYOUT: Layout = {
   imports: {
     "src/cli": inSource(
-      "server objects database sqlite/create-database/machine sqlite/shared sql client library playground transport base",
+      "server objects database sqlite/products.ts sqlite/shared sql client library playground transport base",
     ),
     "src/status-page": inSource("library/admin playground/page"),
     "src/server": inSource("library/for-products transport paxos base"),
@@ -97,7 +97,7 @@ export const LAYOUT: Layout = {
     "src/sql": words("api hrana writers migrations queries files text"),
     "src/client": words("coordination store calls connection api"),
     "src/library": words(
-      "for-products threads rewind.ts create-replica.ts check-replica.ts admin api node replica wal wire faults machine",
+      "for-products offline threads rewind.ts create-replica.ts check-replica.ts admin api node replica wal wire faults machine",
     ),
     "src/library/node": words(
       "rewind backup s3 directory network cluster-mode.ts node-clock.ts random-hex.ts",

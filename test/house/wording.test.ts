@@ -77,8 +77,6 @@ test("the server and its commands call no member a replica or a node", () => {
     // A flag of `synod dev`, and the names that it gives to members and their directories.
     "--replicas",
     "replica-",
-    // A folder in the path of an import.
-    "database/replica/",
     // The id in the protocol, which `synod status` shows beside the member's name.
     '"replica"',
     ", replica ",

@@ -407,7 +407,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
   {
     name: "shards minority complete",
     what: "a shard that is saved from too few stopped copies is called complete",
-    file: "src/objects/offline/surviving-shard.ts",
+    file: "src/library/offline/survivors.ts",
     find: "!read.includes(voter)",
     replace: "false",
     caughtBy: { search: "shard-trials", scenario: "someStoppedNodes", check: "savesStopped" },
@@ -415,7 +415,7 @@ export const SHARD_MUTANTS: readonly Mutant[] = [
   {
     name: "shards one log saved",
     what: "of the logs of stopped copies, only one is executed",
-    file: "src/objects/offline/surviving-shard.ts",
+    file: "src/library/offline/survivors.ts",
     find: "[...logs.values()], slot",
     replace: "[...logs.values()].slice(-1), slot",
     caughtBy: { search: "shard-trials", scenario: "allStoppedNodes", check: "savesStopped" },

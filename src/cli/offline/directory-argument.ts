@@ -2,25 +2,17 @@
 
 import { statSync } from "node:fs";
 import { fileErrorIn, fileSentence } from "../../library/node/directory/file-errors.js";
+import type { Inspection } from "../../library/offline/inspection.js";
 import { DataDirectoryError } from "../../library/wal/data-directory-error.js";
-import { type Inspection, inspectDirectory } from "../../server/inspect/inspect-directory.js";
 import { messageForOperator } from "../../server/wording.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { type InspectedCopy, inspectCopies, inspectObjects } from "./objects-directory.js";
-
-export interface InspectedDirectory {
-  /** With the problems of the copies. */
-  readonly found: Inspection;
-  /** Only a node with shards has any. */
-  readonly copies: readonly InspectedCopy[];
-}
+import { inspectAnyDirectory } from "./products.js";
 
 /** Throws `UsageError` if `path` is not a directory, `CommandFailed` if it cannot be inspected. */
-export async function inspected(given: string | undefined, isDeep: boolean): Promise<InspectedDirectory> {
+export async function inspected(given: string | undefined, isDeep: boolean): Promise<Inspection> {
   const path = directoryAt(given);
   try {
-    const found = await inspectDirectory(path, isDeep, inspectObjects);
-    return { found, copies: await inspectCopies(path, found, isDeep) };
+    return await inspectAnyDirectory(path, isDeep);
   } catch (error) {
     throw failureIn(path, error);
   }

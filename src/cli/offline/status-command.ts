@@ -3,10 +3,9 @@
 import { Command } from "commander";
 import { formatSize } from "../../base/byte-size.js";
 import { synodCommand } from "../../base/shell-words.js";
-import type { Inspection } from "../../server/inspect/inspect-directory.js";
+import type { InspectedCopy, Inspection } from "../../library/offline/inspection.js";
 import { UsageError } from "../failures.js";
 import { inspected, onlyArgument } from "./directory-argument.js";
-import type { InspectedCopy } from "./objects-directory.js";
 
 const FORMATS = ["simple", "json"];
 
@@ -20,7 +19,8 @@ export function statusCommand(): Command {
     const { writeOut } = command.optsWithGlobals<{ writeOut: string }>();
     if (!FORMATS.includes(writeOut)) throw new UsageError("status supports only --write-out simple or json");
     const path = onlyArgument(command.args);
-    const { found, copies } = await inspected(path, false);
+    const found = await inspected(path, false);
+    const { copies } = found;
     console.log(
       writeOut === "json" ? JSON.stringify(withCopies(asJson(found), copies)) : asText(found, copies),
     );
@@ -115,6 +115,8 @@ function stateRows({ state }: Inspection): [string, string][] {
   if (state.kind === "witness") return [["state", "none: this member is a witness"]];
   if (state.kind === "objects")
     return [["state", `slot ${state.slot}, in the database of the objects, ${formatSize(state.bytes)}`]];
+  if (state.kind === "database")
+    return [["state", `slot ${state.slot}, in the database, ${formatSize(state.bytes)}`]];
   if (state.kind === "snapshots") {
     const text =
       state.slot === 0 ? "no snapshot yet: everything is in the log" : `slot ${state.slot}, in a snapshot`;

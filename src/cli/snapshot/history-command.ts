@@ -22,12 +22,12 @@ import { commandsIn } from "../../library/node/rewind/route.js";
 import { LATEST, type Scope } from "../../library/node/rewind/scope.js";
 import { openArchive, sourceOf, withBackupAt } from "../../library/node/rewind/source.js";
 import { type Span, spansOf } from "../../library/node/rewind/spans.js";
+import type { Product } from "../../library/offline/product.js";
 import type { Mark } from "../../library/replica/state/timeline.js";
 import { UsageError } from "../failures.js";
 import { counted } from "../format/counted.js";
+import { productOfBackup, productOfLog } from "../offline/products.js";
 import { checkedPlace, identityOption, mended, readingOf, warnOnce } from "../stored/backup-source.js";
-import type { Product } from "./products.js";
-import { productOfBackup, productOfDirectory } from "./products.js";
 import { MOMENT_HELP, momentFlag } from "./rewind-command.js";
 
 const HELP = `
@@ -89,7 +89,7 @@ function periodOf(flags: HistoryFlags): Period | null {
 }
 
 async function showDirectory(dataDir: string, period: Period | null): Promise<void> {
-  const product = await productOfDirectory(dataDir);
+  const product = await productOfLog(dataDir);
   await DirectoryLog.with(dataDir, NodeDisk.forReading(resolve(dataDir)), product.timeOf, async (log) => {
     const needs = log.after === 0 ? "no backup" : `a backup of slot ${log.after} or later`;
     console.log(`The log in ${dataDir} has slots ${log.after + 1}-${log.upTo}, so a rewind needs ${needs}`);

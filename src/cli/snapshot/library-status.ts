@@ -9,9 +9,10 @@ import { chunksOf } from "../../library/node/backup/local-files.js";
 import { checkSnapshotFile } from "../../library/node/embedded-backups.js";
 import { withBackupStream } from "../../library/node/rewind/backup-stream.js";
 import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/format.js";
+import { SERVER } from "../../server/product.js";
 import type { Format } from "../etcd/print/formats.js";
 import { renderTable } from "../format/text-table.js";
-import { productOfBackup, SERVER } from "./products.js";
+import { productOfBackup } from "../offline/products.js";
 
 /** Verifies the file. Null if it is not the backup of a library. */
 export async function libraryStatusText(path: string, format: Format): Promise<string | null> {

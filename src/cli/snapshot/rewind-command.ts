@@ -6,12 +6,12 @@ import { shellWord } from "../../base/shell-words.js";
 import { type Moment, parseMoment, pointText } from "../../library/node/rewind/moment.js";
 import { type Rewound, rewindTo } from "../../library/node/rewind/rewinding.js";
 import { type Source, sourceOf, withBackupAt } from "../../library/node/rewind/source.js";
-import { revisionAt, safeBump } from "../../server/backup/rewound-store.js";
 import { UsageError } from "../failures.js";
 import { integerFlag, parseInteger } from "../format/go-numbers.js";
 import { StageLine } from "../format/stage-line.js";
+import { productOfBackup, productOfLog } from "../offline/products.js";
 import { checkedPlace, identityOption, mended, readingOf } from "../stored/backup-source.js";
-import { productOfBackup, productOfDirectory } from "./products.js";
+import { revisionAt, safeBump } from "./revision-bump.js";
 
 export const MOMENT_HELP = `
 A time can be a timestamp ("2027-01-05 14:02:59Z", or with a UTC offset), a duration before now (10m or
@@ -92,7 +92,7 @@ export function momentFlag(text: string, flag: string): ReturnType<typeof parseM
 
 async function rewind(source: Source, moment: Moment, to: string): Promise<void> {
   const line = new StageLine(process.stderr);
-  const ofDirectory = source.dataDir === undefined ? undefined : await productOfDirectory(source.dataDir);
+  const ofDirectory = source.dataDir === undefined ? undefined : await productOfLog(source.dataDir);
   const rewound = await rewindTo({
     source,
     moment,

@@ -1,13 +1,13 @@
 // Writes a backup to a file: from a server, or from the data directory of a stopped member.
 
 import { statSync } from "node:fs";
-import { saveSurvivor } from "../../library/node/rewind/save-survivor.js";
-import { backUpMember, type MemberBackup } from "../../server/backup/back-up-member.js";
+import type { Product } from "../../library/offline/product.js";
+import { type SavedSurvivor, saveSurvivor } from "../../library/offline/save-survivor.js";
 import { writeBackup } from "../../server/backup/write-backup.js";
+import { SERVER } from "../../server/product.js";
 import { MaintenanceDefinition } from "../../transport/proto/gen/rpc.js";
 import { type ClientFlags, withConnection } from "../etcd/client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { sqlProductOf } from "./products.js";
 
 /** `isLimited` applies the command timeout. As in etcdctl, there is no time limit otherwise. */
 export async function saveFromServer(path: string, flags: ClientFlags, isLimited: boolean): Promise<void> {
@@ -27,14 +27,14 @@ export async function saveFromServer(path: string, flags: ClientFlags, isLimited
   );
 }
 
-export async function saveFromDirectory(path: string, dataDir: string): Promise<MemberBackup> {
+/** Only a backup of the server may replace another, as with etcdctl. */
+export async function saveFromDirectory(
+  path: string,
+  dataDir: string,
+  product: Product,
+): Promise<SavedSurvivor> {
   refuseDirectory(path);
-  const product = await sqlProductOf(dataDir);
-  return product === null ? backUpMember(dataDir, path) : saveSurvivor(dataDir, product, path);
-}
-
-export async function isOfSql(dataDir: string): Promise<boolean> {
-  return (await sqlProductOf(dataDir)) !== null;
+  return saveSurvivor(dataDir, product, path, product === SERVER ? "replace" : "refuse");
 }
 
 function refuseDirectory(path: string): void {

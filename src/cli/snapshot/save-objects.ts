@@ -8,7 +8,7 @@ import { ReplayDiffers } from "../../library/replica/startup/survivor.js";
 import { describeCaveats } from "../../objects/machine/caveats.js";
 import type { ObjectTypes } from "../../objects/machine/json-object.js";
 import { type ObjectOptions, objectMachine } from "../../objects/object-machine.js";
-import { formOf } from "../../objects/offline/copies.js";
+import { OBJECTS, SHARDED_OBJECTS } from "../../objects/offline/products.js";
 import {
   ShardCountUnknown,
   ShardsMissing,
@@ -17,9 +17,10 @@ import {
 } from "../../objects/offline/save-stopped.js";
 import { ProgramNeeded, type SavedShard } from "../../objects/offline/surviving-shard.js";
 import { loadProgram } from "../../objects/shards/threads/program-module.js";
+import { offlineDriver } from "../../sqlite/shared/offline.js";
 import { CommandFailed } from "../failures.js";
 import { counted } from "../format/counted.js";
-import { sqliteDriver } from "../offline/objects-directory.js";
+import { productOfDirectory } from "../offline/products.js";
 
 export interface ObjectFlags {
   /** The path of the module that exports the program's objects. */
@@ -32,9 +33,8 @@ const GIVE_PROGRAM = "add --objects with the module that exports the objects";
 
 /** Whether any of them has objects. One that is no directory is reported later. */
 export async function areOfObjects(dataDirs: readonly string[]): Promise<boolean> {
-  for (const dataDir of dataDirs)
-    if (statSync(dataDir, { throwIfNoEntry: false })?.isDirectory() && (await formOf(dataDir)) !== null)
-      return true;
+  for (const dataDir of dataDirs.filter((path) => statSync(path, { throwIfNoEntry: false })?.isDirectory()))
+    if ([OBJECTS, SHARDED_OBJECTS].includes(await productOfDirectory(dataDir))) return true;
   return false;
 }
 
@@ -58,11 +58,12 @@ export async function saveObjects(
   flags: ObjectFlags,
 ): Promise<StoppedBackup> {
   const program = flags.objects === undefined ? undefined : programAt(flags.objects);
+  const driver = program?.driver ?? offlineDriver();
   try {
     return await saveStopped(file, {
       dataDirs,
       objects: program?.objects,
-      driver: program?.driver ?? sqliteDriver(),
+      driver,
       allowsMissing: flags.allowMissingShards === true,
       shards: flags.shards,
       warn: (text) => console.error(`Warning: ${text}`),
@@ -76,10 +77,10 @@ export async function saveObjects(
 function programAt(path: string): ObjectOptions<ObjectTypes> {
   try {
     const program = loadProgram(resolve(path));
-    objectMachine({ ...program, driver: program.driver ?? sqliteDriver() });
+    objectMachine({ ...program, driver: program.driver ?? offlineDriver() });
     return program;
   } catch (error) {
-    throw error instanceof CommandFailed
+    throw error instanceof MachineMismatch
       ? error
       : new CommandFailed(`--objects ${path}: ${messageOf(error)}`);
   }

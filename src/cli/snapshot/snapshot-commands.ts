@@ -11,12 +11,14 @@ import { shellWord } from "../../base/shell-words.js";
 import { isPrefix, isPrefixToSaveAt, saveAt } from "../../library/node/backup/places.js";
 import { refuseIfLogIsNewer } from "../../library/node/rewind/newer-log.js";
 import { isUrl } from "../../library/node/s3/url.js";
-import { type MemberBackup, withMemberBackup } from "../../server/backup/back-up-member.js";
+import { restoredSumOf } from "../../library/offline/restored-directory.js";
+import { type SavedSurvivor, withSurvivorBackup } from "../../library/offline/save-survivor.js";
 import { checkBackup } from "../../server/backup/backup-file.js";
 import { seriesOfBackup } from "../../server/backup/backup-origin.js";
 import { isOfEtcd } from "../../server/backup/etcd-snapshot.js";
-import { restoreBackup, restoredSumOf } from "../../server/backup/restore-backup.js";
+import { restoreBackup } from "../../server/backup/restore-backup.js";
 import { checkSource, type RestoreSource } from "../../server/backup/restore-source.js";
+import { SERVER } from "../../server/product.js";
 import { copyBackCommand } from "../copy-back/copy-back-command.js";
 import { joinRecipients, recipientsOf } from "../daemon/backup-settings.js";
 import type { Given } from "../daemon/settings.js";
@@ -29,6 +31,7 @@ import { CommandFailed, UsageError } from "../failures.js";
 import { integerFlag } from "../format/go-numbers.js";
 import { renderTable } from "../format/text-table.js";
 import { directoryAt } from "../offline/directory-argument.js";
+import { OWN_MACHINE, productOfDirectory } from "../offline/products.js";
 import {
   checkedPlace,
   identityOption,
@@ -42,7 +45,7 @@ import { EXTRACT_HELP, extractBackup } from "./extract-backup.js";
 import { historyCommand } from "./history-command.js";
 import { libraryStatusText } from "./library-status.js";
 import { rewindCommand } from "./rewind-command.js";
-import { isOfSql, saveFromDirectory, saveFromServer } from "./save-backup.js";
+import { saveFromDirectory, saveFromServer } from "./save-backup.js";
 import {
   areOfObjects,
   type ObjectFlags,
@@ -138,9 +141,11 @@ function save(): Command {
     if (dataDir !== undefined) {
       if (dataDirs.length > 1)
         console.error(`Warning: a backup is taken from one member, so only ${dataDir} is used`);
-      if (await mended(dataDir, () => isOfSql(dataDir))) refuseToDisplace(path);
+      const product = await mended(dataDir, () => productOfDirectory(dataDir));
+      // The save itself says why a directory of no known product cannot be used.
+      if (product !== SERVER && product !== OWN_MACHINE) refuseToDisplace(path);
       await protectNewest(path);
-      const { place, made } = await saveWith((file) => saveFromDirectory(file, dataDir));
+      const { place, made } = await saveWith((file) => saveFromDirectory(file, dataDir, product));
       console.log(`Snapshot saved at ${place}${acceptedText(made)}`);
       return;
     }
@@ -160,7 +165,7 @@ async function protectNewest(path: string): Promise<void> {
 }
 
 /** What the backup of a stopped member has beyond its state. */
-function acceptedText({ slot, chosenUpTo }: MemberBackup): string {
+function acceptedText({ slot, chosenUpTo }: SavedSurvivor): string {
   if (slot === chosenUpTo) return "";
   const slots = slot === chosenUpTo + 1 ? `slot ${slot}` : `slots ${chosenUpTo + 1}-${slot}`;
   return `\nIt includes ${slots}, which this member had accepted without knowing whether a majority had`;
@@ -324,7 +329,7 @@ function restore(): Command {
       await mended(path, () => refuseIfLogIsNewer(path, { warn: warnOnce }));
     const { backup, clusterId, isSkipped } = await mended(dataDir, () =>
       isDataDirectory(path)
-        ? withMemberBackup(path, (file) => restore(file, path))
+        ? withSurvivorBackup(path, SERVER, (file) => restore(file, path))
         : withSource(command, path, restore),
     );
     if (isSkipped)

@@ -3,9 +3,8 @@
 import { closeSync, fstatSync, openSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { DataDirectoryError } from "../../library/for-products/errors.js";
-import { NodeClock } from "../../library/for-products/files.js";
 import type { StateMachine } from "../../library/for-products/machines.js";
-import { executeSurviving, NodeDisk, SurvivingLog } from "../../library/for-products/storage.js";
+import type { StoppedReplica } from "../../library/for-products/offline.js";
 import { BLOCK_BYTES } from "../blocks/blocks.js";
 import { decodeEntry, type Entry } from "../blocks/changes/entry.js";
 import type { Block } from "../blocks/changes/patches.js";
@@ -26,11 +25,11 @@ interface Save {
 
 /** Fills `copy`. Resolves with the reason why it may lack the last commits, or with null. */
 export async function copyLastState(
-  dataDir: string,
+  replica: StoppedReplica,
   pagesName: string,
   copy: MendedFile,
 ): Promise<string | null> {
-  const folder = pagesFolder(dataDir);
+  const folder = pagesFolder(replica.path);
   const names = readdirSync(folder);
   const descriptors: number[] = [];
   const open = (name: string): KeptFile | null => {
@@ -46,7 +45,7 @@ export async function copyLastState(
     copy.copy(pages, save?.open("sums") ?? null, summary?.size ?? (await pages.size()), summary?.total);
     if (save === null) return `there is no record of when ${pages.path} was saved`;
     const entries: Entry[] = [];
-    const gap = await readLog(dataDir, save.head, entries).catch(reasonOf);
+    const gap = await readLog(replica, save.head, entries).catch(reasonOf);
     try {
       applyEntries(entries, save, copy);
       return gap;
@@ -79,7 +78,7 @@ async function lastSave(
 }
 
 /** Through the replica's executor, which leaves out the commands that were chosen twice. */
-async function readLog(dataDir: string, held: Head, entries: Entry[]): Promise<string | null> {
+async function readLog(replica: StoppedReplica, held: Head, entries: Entry[]): Promise<string | null> {
   const unused = (): never => {
     throw new Error("this machine only lists a log");
   };
@@ -91,14 +90,8 @@ async function readLog(dataDir: string, held: Head, entries: Entry[]): Promise<s
     snapshot: unused,
     restore: unused,
   };
-  const clock = new NodeClock();
-  const log = await SurvivingLog.openUpToDamage(NodeDisk.forReading(dataDir), held.slot, clock);
-  try {
-    const { slot } = await executeSurviving(lister, log, clock, { held });
-    return log.hasLostVotes || slot < log.acceptedUpTo ? `the log is damaged after slot ${slot}` : null;
-  } finally {
-    await log.close();
-  }
+  const { slot, isComplete } = await replica.replay(lister, { held, stopsAtDamage: true });
+  return isComplete ? null : `the log is damaged after slot ${slot}`;
 }
 
 /** By rules 1 and 6, as `PageState` does on sound blocks. */

@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { DataDirectoryError } from "../../library/for-products/errors.js";
-import { lockForReading } from "../../library/for-products/storage.js";
+import { StoppedReplica } from "../../library/for-products/offline.js";
 import { writeNewFile } from "../../sql/files/new-file.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
 import { BLOCK_BYTES } from "../blocks/blocks.js";
@@ -24,32 +24,31 @@ export async function salvage(dataDir: string, path: string): Promise<string[]> 
     throw new DataDirectoryError(
       `there is no ${damaged}: give the data directory of a replica that has reported a damaged database`,
     );
-  const lock = await lockForReading(dataDir);
   let losses: string[] = [];
   try {
-    await writeNewFile(path, async () => {
-      const file = openPlainFile(path);
-      losses = await salvageInto(file, dataDir, name, dirname(path)).finally(() => file.close());
-    });
+    await StoppedReplica.with(dataDir, (replica) =>
+      writeNewFile(path, async () => {
+        const file = openPlainFile(path);
+        losses = await salvageInto(file, replica, name, dirname(path)).finally(() => file.close());
+      }),
+    );
     return losses;
   } catch (cause) {
     if (!(cause instanceof SqlError) || ["SQLITE_FULL", "SQLITE_IOERR"].includes(cause.code)) throw cause;
     throw new DataDirectoryError(
       `the schema in ${damaged} cannot be read (${cause.message}): use the directory of another replica or a backup, or try the sqlite3 shell's .recover command on a copy of that file`,
     );
-  } finally {
-    await lock.release();
   }
 }
 
 async function salvageInto(
   file: ByteFile,
-  dataDir: string,
+  replica: StoppedReplica,
   pagesName: string,
   scratchFolder: string,
 ): Promise<string[]> {
   const copy = new MendedFile(file);
-  const gap = await copyLastState(dataDir, pagesName, copy);
+  const gap = await copyLastState(replica, pagesName, copy);
   const losses = gap === null ? [] : [`the last commits may be missing: ${gap}`];
   const damaged = copy.mend();
   if (damaged.size === 0 && copy.isChecked && gap === null) return losses;

@@ -1,7 +1,7 @@
 // The errors that products throw and catch, and the wording of faults.
 
 export type { FaultCode } from "../faults/fault-code.js";
-export { fault, inWording, REPLICA, say, type Words, worded } from "../faults/sentence.js";
+export { fault, inWording, say } from "../faults/sentence.js";
 export { LIBRARY_WORDING, libraryWording, type Newcomer, type Wording } from "../faults/wording.js";
 export { MachineMismatch, StateClosed, StateCorrupt, StateNotWritable } from "../machine/machine.js";
 export { checkCommandSize, MAX_COMMAND_BYTES } from "../replica/calls/command-limit.js";
@@ -18,4 +18,4 @@ export {
 } from "../replica/calls/errors.js";
 export { MemberError, type MemberErrorCode, MemberRemoved } from "../replica/members/member-error.js";
 export { BadBackup } from "../replica/snapshots/bad-backup.js";
-export { DataDirectoryError, directoryError, REPLACE_MEMBER } from "../wal/data-directory-error.js";
+export { DataDirectoryError } from "../wal/data-directory-error.js";

@@ -3,36 +3,25 @@
 import { mkdir, realpath } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Clock } from "../../base/clock.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
 import { DataDirectoryError } from "../../library/for-products/errors.js";
 import { chunksOf, NodeClock, withTemporaryFile, writeChecked } from "../../library/for-products/files.js";
+import { membersAmong, StoppedReplica } from "../../library/for-products/offline.js";
 import {
   assertHasReplica,
   checkSnapshotFile,
-  type DirectoryLock,
   encodeMeta,
-  lockForReading,
   NodeDisk,
-  readIdentity,
   SnapshotFiles,
   snapshotName,
-  UNASSIGNED,
 } from "../../library/for-products/storage.js";
 import { Sessions } from "../../paxos/cluster/sessions.js";
 import type { BackupCaveats } from "../machine/caveats.js";
 import { Regrouping } from "../shards/backups/regrouping.js";
+import { placementMachine } from "../shards/placement/placement-group.js";
 import { copyFoldersOf, formOf } from "./copies.js";
-import { readShardCount } from "./shard-count.js";
-import { passingOver, type Warn } from "./stopped-copy.js";
-import {
-  differentClusters,
-  ProgramNeeded,
-  type SavedShard,
-  type ShardSaving,
-  saveShard,
-} from "./surviving-shard.js";
+import { ProgramNeeded, type SavedShard, type ShardSaving, saveShard } from "./surviving-shard.js";
 
 export interface StoppedSaving extends Pick<ShardSaving, "driver" | "objects" | "warn"> {
   readonly dataDirs: readonly string[];
@@ -70,20 +59,16 @@ export class ShardsMissing extends Error {
  * Rejects with `DataDirectoryError` or `ShardsMissing`.
  */
 export async function saveStopped(file: string, saving: StoppedSaving): Promise<StoppedBackup> {
-  const clock = new NodeClock();
-  const dataDirs = await withoutRepeats(saving.dataDirs);
-  const locks: DirectoryLock[] = [];
   try {
-    for (const dataDir of dataDirs) locks.push(await lockForReading(dataDir));
-    const ofMembers = await membersAmong(dataDirs, saving.warn);
-    const folders = await foldersByShard(ofMembers, clock, saving);
-    return await withTemporaryFile((scratch) => save(file, scratch, folders, saving, clock));
+    return await StoppedReplica.withAll(await withoutRepeats(saving.dataDirs), async (nodes) => {
+      for (const { path } of nodes) if ((await formOf(path)) === null) await assertHasReplica(path);
+      const copies = await copiesByShard(await membersAmong(nodes, saving.warn), saving);
+      return withTemporaryFile((scratch) => save(file, scratch, copies, saving));
+    });
   } catch (cause) {
     if (!isNoSpace(cause)) throw cause;
     const text = `no space for the backup, or for its parts in ${tmpdir()}: free some, or set TMPDIR to another directory`;
     throw new DataDirectoryError(text, { cause });
-  } finally {
-    for (const lock of locks) await lock.release();
   }
 }
 
@@ -93,55 +78,40 @@ async function withoutRepeats(paths: readonly string[]): Promise<string[]> {
   return [...byRealPath.values()];
 }
 
-/**
- * Leaves out the nodes that were still looking for their cluster, and refuses a mix of clusters. Two clusters that
- * were started with the same options have the same id, but not the same genesis.
- */
-async function membersAmong(dataDirs: readonly string[], warn: Warn): Promise<string[]> {
-  const ofMembers: string[] = [];
-  const byId = new Map<string, string>();
-  const byGenesis = new Map<number, string>();
-  for (const dataDir of dataDirs) {
-    if ((await formOf(dataDir)) === null) await assertHasReplica(dataDir);
-    const read = () => readIdentity(NodeDisk.forReading(dataDir));
-    const identity = await passingOver(`the identity in ${dataDir}`, warn, read);
-    if (identity?.clusterId === UNASSIGNED.clusterId) continue;
-    ofMembers.push(dataDir);
-    if (identity === null) continue;
-    byId.set(identity.clusterId, dataDir);
-    if (identity.genesisCrc !== 0) byGenesis.set(identity.genesisCrc, dataDir);
-  }
-  for (const clusters of [byId, byGenesis])
-    if (clusters.size > 1) throw differentClusters([...clusters.values()]);
-  return ofMembers;
-}
-
 /** With one shard, each node's directory is a copy of it. */
-async function foldersByShard(
-  dataDirs: readonly string[],
-  clock: Clock,
+async function copiesByShard(
+  nodes: readonly StoppedReplica[],
   saving: StoppedSaving,
-): Promise<string[][]> {
-  const forms = await Promise.all(dataDirs.map(formOf));
-  if (!forms.includes("shards")) return [[...dataDirs]];
-  const copies = (await Promise.all(dataDirs.map(copyFoldersOf))).flat();
-  const length = (await shardCountIn(dataDirs, clock, saving.warn)) ?? saving.shards;
+): Promise<StoppedReplica[][]> {
+  const forms = await Promise.all(nodes.map(({ path }) => formOf(path)));
+  if (!forms.includes("shards")) return [[...nodes]];
+  const length = (await shardCountIn(nodes, saving)) ?? saving.shards;
   if (length === undefined) throw new ShardCountUnknown("no directory says how many shards there are");
-  const stray = copies.find(({ shard }) => shard >= length);
-  if (stray !== undefined)
-    throw new ShardCountUnknown(`there are more than ${length} shards, as ${stray.path} shows`);
-  return Array.from({ length }, (_, shard) =>
-    copies.filter((copy) => copy.shard === shard).map(({ path }) => path),
-  );
+  const copies = Array.from({ length }, (): StoppedReplica[] => []);
+  for (const node of nodes) {
+    for (const { shard, path } of await copyFoldersOf(node.path)) {
+      if (shard >= length)
+        throw new ShardCountUnknown(`there are more than ${length} shards, as ${path} shows`);
+      copies[shard]!.push(node.copyAt(path));
+    }
+  }
+  return copies;
 }
 
-async function shardCountIn(dataDirs: readonly string[], clock: Clock, warn: Warn): Promise<number | null> {
-  for (const dataDir of dataDirs) {
+/** From the placement group. The number never changes, so any plan will do. */
+async function shardCountIn(
+  nodes: readonly StoppedReplica[],
+  { warn }: StoppedSaving,
+): Promise<number | null> {
+  for (const node of nodes) {
     try {
-      const count = await readShardCount(dataDir, clock);
-      if (count !== null) return count;
+      const machine = placementMachine();
+      const held = await node.loadSnapshot(machine);
+      if ((await machine.query("plan")) === null) await node.replay(machine, { held });
+      const plan = await machine.query("plan");
+      if (plan !== null) return plan.wanted.length;
     } catch (error) {
-      warn(`cannot read the number of shards in ${dataDir}: ${messageOf(error)}`);
+      warn(`cannot read the number of shards in ${node.path}: ${messageOf(error)}`);
     }
   }
   return null;
@@ -150,9 +120,8 @@ async function shardCountIn(dataDirs: readonly string[], clock: Clock, warn: War
 async function save(
   file: string,
   scratch: string,
-  folders: readonly (readonly string[])[],
+  copiesOfShards: readonly (readonly StoppedReplica[])[],
   saving: StoppedSaving,
-  clock: Clock,
 ): Promise<StoppedBackup> {
   await mkdir(scratch);
   const merged = join(scratch, "merged");
@@ -164,10 +133,10 @@ async function save(
   };
   const { slot, caveats } = await Regrouping.into(
     [merged],
-    { driver: saving.driver, clock },
+    { driver: saving.driver, clock: new NodeClock() },
     async (rows) => {
-      const ofShard: ShardSaving = { ...saving, clock, add: (state) => rows.add(state) };
-      for (const copies of folders) shards.push(await saveShard(copies, ofShard).catch(asMissing));
+      const ofShard: ShardSaving = { ...saving, add: (state) => rows.add(state) };
+      for (const copies of copiesOfShards) shards.push(await saveShard(copies, ofShard).catch(asMissing));
       rows.caveats = caveatsOf(shards, saving.allowsMissing);
     },
   );

@@ -3,11 +3,11 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { type Inspection, KEEP_DAMAGED } from "../../library/for-products/offline.js";
 import { SET_ASIDE } from "../../library/for-products/storage.js";
 import { askReader } from "../lmdb/reader-process.js";
 import { withStoreCopy } from "../lmdb/store-copy.js";
 import { StoreMark } from "../lmdb/store-mark.js";
-import { type Inspection, KEEP_DAMAGED } from "./inspection.js";
 import type { StoreReport } from "./store-child.js";
 
 const CHILD = fileURLToPath(new URL("store-child.js", import.meta.url));

@@ -29,7 +29,7 @@ export async function withStoreCopy<T>(
 }
 
 /** An error while copying says nothing about the store itself. */
-export function notCopied(error: unknown): DataDirectoryError {
+function notCopied(error: unknown): DataDirectoryError {
   const { message } = error as Error;
   return new DataDirectoryError(
     `cannot copy the store to ${tmpdir()}: ${message}; set TMPDIR to a directory that this process can write to, ` +

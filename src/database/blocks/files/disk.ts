@@ -48,10 +48,12 @@ export interface PageDisk extends ScratchDisk {
 
 export class Damaged extends Unreadable {
   readonly file: ReadableFile;
+  readonly problem: string;
 
   constructor(file: ReadableFile, problem: string, cause?: unknown) {
     super("damaged", `${file.path} is damaged: ${problem}`, cause);
     this.file = file;
+    this.problem = problem;
   }
 }
 

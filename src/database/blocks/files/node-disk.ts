@@ -9,9 +9,11 @@ import type { StatePlace } from "../../../library/for-products/machines.js";
 import { nextTurn } from "../../../runtime/timers.js";
 import type { PageDisk, ReadableFile, ScratchDisk, StoredFile, TemporaryFile } from "./disk.js";
 
+export const PAGES_NAME = "database";
+
 /** Where the pages of a data directory are. */
 export function pagesFolder(dataDir: string): string {
-  return join(dataDir, "database");
+  return join(dataDir, PAGES_NAME);
 }
 
 /** For any thread. `folder` must exist by the time that something spills. */
@@ -19,7 +21,7 @@ export function nodeScratchDisk(folder: string, closesLater = false): ScratchDis
   return { openTemporary: () => openTemporary(join(folder, `scratch-${randomUUID()}`), closesLater) };
 }
 
-export async function openNodeDisk({ dataDir, mustSync }: StatePlace): Promise<PageDisk> {
+export async function openNodeDisk({ dataDir, mustSync }: Omit<StatePlace, "tell">): Promise<PageDisk> {
   const folder = pagesFolder(dataDir);
   await mkdir(folder, { recursive: true, mode: 0o700 });
   if (mustSync) await syncDirectory(dataDir);

@@ -26,7 +26,7 @@ interface Scanner {
 }
 
 async function onRealDisk(t: TestContext): Promise<PageMachine> {
-  const disk = await openNodeDisk({ dataDir: scratchFolder(), mustSync: false, tell: assert.fail });
+  const disk = await openNodeDisk({ dataDir: scratchFolder(), mustSync: false });
   const machine = await openPageMachine(disk, SIZES);
   t.after(() => machine.durable.close());
   return machine;

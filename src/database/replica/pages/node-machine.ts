@@ -18,9 +18,13 @@ export function nodePageMachine(inspector: Inspector): PageMachine {
     sizes: PAGE_SIZES,
     inspector,
     salvageAdvice: ({ dataDir }, name) =>
-      `the damaged database is kept as ${join(pagesFolder(dataDir), name)}. If a restart cannot rebuild it, save its rows with: npx synod sql salvage ${shellWord(dataDir)} saved.db`,
+      `the damaged database is kept as ${join(pagesFolder(dataDir), name)}. If a restart cannot rebuild it, save its rows with: ${salvageCommand(dataDir)}`,
     isLogCompacted: async ({ dataDir }) => (await compactedUpToOf(NodeDisk.forReading(dataDir))) > 0,
   });
+}
+
+export function salvageCommand(dataDir: string): string {
+  return `npx synod sql salvage ${shellWord(dataDir)} saved.db`;
 }
 
 /** Executing a log needs no SQLite. */

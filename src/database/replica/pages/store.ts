@@ -61,7 +61,10 @@ export class PageStore implements DurableState {
   async openIn(place: StatePlace): Promise<void> {
     const { openDisk, salvageAdvice, isLogCompacted } = this.#options;
     const disk = await openDisk(place);
-    this.#states = [new PageState(await recover(disk, this.sizes, place.tell), 1, this.sizes)];
+    const stored = await recover(disk, this.sizes, ({ message }) =>
+      place.tell(`${message}. The database has been set aside as ${DAMAGED_NAME} in that folder`),
+    );
+    this.#states = [new PageState(stored, 1, this.sizes)];
     this.#remains = await remainsBefore(this.state.saved.generation);
     this.#salvageAdvice = salvageAdvice?.(place, DAMAGED_NAME);
     const kept = this.held().slot === 0 ? keptPagesAmong(await disk.list()) : null;

@@ -1,7 +1,7 @@
 // Writes a backup of an earlier moment:
 //   1. `withRoute`    finds a backup and the log after it, in an archive or in a data directory
 //   2. `replayRoute`  executes that log on a machine in a temporary folder
-//   3. `saveState`    writes the machine's state to the new file, which gets its name when it is verified
+//   3. `saveBackup`   writes the machine's state to the new file, which gets its name when it is verified
 
 import { existsSync } from "node:fs";
 import { access, constants, mkdir } from "node:fs/promises";
@@ -9,13 +9,12 @@ import { dirname, join, resolve } from "node:path";
 import { Readable } from "node:stream";
 import { finished } from "node:stream/promises";
 import { assert } from "../../../base/assert.js";
-import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { StateMachine } from "../../machine/machine.js";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
 import { SnapshotFiles } from "../../replica/snapshots/files.js";
 import type { SnapshotInfo } from "../../replica/snapshots/format.js";
 import type { Chunks } from "../backup/destination.js";
-import type { Fill } from "../backup/local-files.js";
+import type { Fill, IfTaken } from "../backup/local-files.js";
 import { chunksOf, NameTaken, withTemporaryFile, writeChecked } from "../backup/local-files.js";
 import { failedAt } from "../backup/places.js";
 import { NodeDisk } from "../directory/node-disk.js";
@@ -26,7 +25,6 @@ import { withBackupStream } from "./backup-stream.js";
 import type { TimeOfCommand } from "./directory-log.js";
 import { DirectoryLog } from "./directory-log.js";
 import type { Moment } from "./moment.js";
-import type { Replayed } from "./replaying.js";
 import { replayRoute } from "./replaying.js";
 import type { Route } from "./route.js";
 import { OutOfReach } from "./route.js";
@@ -55,11 +53,11 @@ export interface StateForm {
     folder: string,
     warn: (text: string) => void,
   ): Promise<StateMachine<unknown, unknown, unknown, unknown>>;
-  /** Turns a snapshot into a backup, and verifies that. By default the two are the same. */
-  readonly file?: {
+  /** Turns a snapshot into a backup, and verifies that. Null if the two are the same. */
+  readonly file: {
     piecesOf(snapshot: SnapshotInfo, pieces: Chunks): Chunks;
     check(path: string): Promise<unknown>;
-  };
+  } | null;
 }
 
 export interface Rewinding {
@@ -137,28 +135,28 @@ async function replayIn(
       onProgress("replaying", (applied - start.slot) / (slot - start.slot)),
     );
     onProgress("saving", 1);
-    await saveState(rewinding.to, folder, slot, replayed, form);
+    const files = await SnapshotFiles.open(NodeDisk.in(folder));
+    const snapshot = await files.write(slot, replayed.meta, replayed.state);
+    await saveBackup(rewinding.to, "refuse", files, snapshot, form);
     return { slot, time, backup: route.backup, checkedUpTo: replayed.checkedUpTo };
   } finally {
     await machine.durable?.close();
   }
 }
 
-/** `folder` is for a temporary copy. */
-export async function saveState(
+/** Turns the snapshot `info` among the temporary `files` into a backup. */
+export async function saveBackup(
   to: string,
-  folder: string,
-  slot: Slot,
-  { meta, state }: Pick<Replayed, "meta" | "state">,
+  ifTaken: IfTaken,
+  files: SnapshotFiles,
+  info: SnapshotInfo,
   { file }: StateForm,
 ): Promise<void> {
-  const files = await SnapshotFiles.open(NodeDisk.in(folder));
-  const info = await files.write(slot, meta, state);
   const pieces = files.pieces(info, WRITE_BYTES, true);
   const fill: Fill = async (write) => {
     for await (const piece of file?.piecesOf(info, pieces) ?? pieces) await write(piece);
   };
   const readAll = (path: string): Promise<void> =>
     withBackupStream(chunksOf(path), to, (written) => finished(Readable.from(written.state).resume()));
-  await writeChecked(to, "refuse", fill, file?.check ?? readAll);
+  await writeChecked(to, ifTaken, fill, file?.check ?? readAll);
 }

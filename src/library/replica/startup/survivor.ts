@@ -18,7 +18,7 @@ const NO_REPLIES = { resolve: () => {}, reject: () => {} };
 /** The machine is not of the program that has executed the log before. */
 export class ReplayDiffers extends Error {}
 
-interface SavedState {
+export interface SavedState {
   readonly slot: Slot;
   readonly meta: Uint8Array;
 }

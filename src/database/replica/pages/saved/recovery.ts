@@ -22,7 +22,7 @@ export interface StoredState {
 export async function recover(
   disk: PageDisk,
   sizes: PageSizes,
-  tell: (fault: string) => void,
+  onSetAside: (damage: Damaged) => void,
 ): Promise<StoredState> {
   const names = await disk.list();
   const numbers = [...new Set(names.flatMap((name) => generationOf(name) ?? []))].sort((a, b) => b - a);
@@ -47,7 +47,7 @@ export async function recover(
     } catch (error) {
       if (!(error instanceof Damaged)) throw error;
       await setAside(generation);
-      tell(`${error.message}. The database has been set aside as ${DAMAGED_NAME} in that folder`);
+      onSetAside(error);
       break;
     } finally {
       if (found === null) await generation.close();

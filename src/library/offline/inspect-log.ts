@@ -1,25 +1,16 @@
 // Inspects the log of a data directory. It is read as during a start (A4, A6, L5), and each finding explains the
 // consequences.
 
-import { DataDirectoryError, inWording, REPLICA, say } from "../../library/for-products/errors.js";
-import {
-  checkFiles,
-  type DamagedPlace,
-  type Disk,
-  FAULTY,
-  isBehind,
-  isHeaderIntact,
-  newestOf,
-  PROMISE_NAMES,
-  type PromiseState,
-  type RecoveredLog,
-  readPart,
-  readPromises,
-  recover,
-  segmentName,
-  segmentsAmong,
-} from "../../library/for-products/storage.js";
 import { LAST_SLOT, type Slot } from "../../paxos/terms/ballot.js";
+import { inWording, REPLICA, say } from "../faults/sentence.js";
+import { DataDirectoryError } from "../wal/data-directory-error.js";
+import type { Disk } from "../wal/disk.js";
+import { checkFiles, type RecoveredLog, recover } from "../wal/open-log.js";
+import { isBehind, newestOf, PROMISE_NAMES, type PromiseState, readPromises } from "../wal/promise-file.js";
+import type { DamagedPlace } from "../wal/recovery.js";
+import { isHeaderIntact, segmentName, segmentsAmong } from "../wal/segment-files.js";
+import { FAULTY } from "../wal/slot-index.js";
+import { readPart } from "../wal/unreadable.js";
 import type { Inspection } from "./inspection.js";
 
 /** `heldSlot` is the slot of the machine's durable state; null if it is unknown. */
@@ -147,7 +138,7 @@ function fateOf(
       return `everything was in slots up to ${covered}, which the state includes: nothing is lost`;
     return (
       `votes may be lost in slots from ${from} ${to} whose chosen value is unknown; each counts as damaged, not as ` +
-      "empty, until its chosen value arrives from the other members, or it gets a new vote"
+      `empty, until its chosen value arrives from the other ${found.wording.noun}s, or it gets a new vote`
     );
   }
   const lost = [...new Set(slots)].filter((slot) => slot > covered && index.state(slot) === FAULTY);

@@ -1,53 +1,16 @@
-// What a rewind needs to know about the key-value store.
+// The revisions of a rewound key-value store, and how far a restore has to bump them.
 
-import { createHash } from "node:crypto";
-import { basename, dirname, join } from "node:path";
-import { Readable } from "node:stream";
+import { basename, dirname } from "node:path";
 import { isForeseen } from "../../base/thrown.js";
-import {
-  openArchive,
-  parseBackupName,
-  type Reading,
-  type Rewound,
-  type Source,
-  STORE_NAME,
-  type StateForm,
-  withBackupAt,
-} from "../../library/for-products/storage.js";
-import { KvMachine } from "../kv/machine.js";
-import { backupPieces } from "../kv/persistence/backup-format.js";
-import { BadSnapshot, framesOf } from "../kv/persistence/snapshot.js";
-import { checkBackup } from "./backup-file.js";
+import { parseBackupName } from "../../library/node/backup/names.js";
+import type { Reading } from "../../library/node/backup/places.js";
+import type { Rewound } from "../../library/node/rewind/rewinding.js";
+import { openArchive, type Source, withBackupAt } from "../../library/node/rewind/source.js";
+import { revisionIn } from "../../server/product.js";
 
 /** No cluster creates so many revisions in an hour. */
 const REVISIONS_PER_HOUR = 1_000_000_000;
 const HOUR_MS = 3_600_000;
-/** A rewound state belongs to no running cluster. The id of a restored one follows from the checksum of the file. */
-const NO_CLUSTER = "0".repeat(16);
-
-export const KV_FORM: StateForm = {
-  async open(folder) {
-    // Only now, because the same commands serve the libraries, which are installed without lmdb.
-    const { LmdbRecordStore } = await import("../lmdb/record-store.js");
-    return KvMachine.open(await LmdbRecordStore.open(join(folder, STORE_NAME)));
-  },
-  file: {
-    piecesOf: ({ slot, bytes }, pieces) =>
-      backupPieces({ clusterId: NO_CLUSTER, slot, snapshotBytes: bytes }, pieces, createHash("sha256")),
-    check: checkBackup,
-  },
-};
-
-/** Of the state that begins with `head`; null if that is not a key-value store. */
-export async function revisionIn(head: Uint8Array): Promise<number | null> {
-  try {
-    for await (const frame of framesOf(Readable.from([head])))
-      return frame.kind === "header" ? frame.revision : null;
-  } catch (error) {
-    if (!(error instanceof BadSnapshot)) throw error;
-  }
-  return null;
-}
 
 export function revisionAt(place: string, reading: Reading): Promise<number | null> {
   return withBackupAt(place, reading, ({ head }) => revisionIn(head));

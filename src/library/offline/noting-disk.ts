@@ -1,7 +1,8 @@
 // Records which sectors of a data directory cannot be read. Other findings only explain the consequences, not that the
 // cause is a bad sector.
 import { isIoError } from "../../base/io-error.js";
-import { type Disk, type DiskFile, LOG_SECTOR } from "../../library/for-products/storage.js";
+import type { Disk, DiskFile } from "../wal/disk.js";
+import { SECTOR as LOG_SECTOR } from "../wal/record-codec.js";
 import type { Inspection } from "./inspection.js";
 
 export class NotingDisk implements Disk {

@@ -1,10 +1,11 @@
 // The result of inspecting a data directory offline: facts and problems.
 
-import { type Wording, type Words, worded } from "../../library/for-products/errors.js";
-import type { IdentityFile, NotedDigest } from "../../library/for-products/storage.js";
 import type { Genesis } from "../../paxos/cluster/genesis.js";
 import type { Ballot, Slot } from "../../paxos/terms/ballot.js";
-import { NO_NAMES, serverWording } from "../wording.js";
+import { type Words, worded } from "../faults/sentence.js";
+import type { Wording } from "../faults/wording.js";
+import type { NotedDigest } from "../replica/state/meta.js";
+import type { IdentityFile } from "../wal/identity.js";
 
 /** A problem, or something worth knowing: where it is, and what it means for the replica. */
 export interface Finding {
@@ -55,11 +56,25 @@ export type StateFacts =
     }
   /** In the database of `synod/objects`. */
   | { readonly kind: "objects"; readonly slot: Slot; readonly bytes: number }
+  /** In the database of an SQL form. */
+  | { readonly kind: "database"; readonly slot: Slot; readonly bytes: number }
   | { readonly kind: "snapshots"; readonly slot: Slot }
   /** There is none (W1). The log is needed after this slot. */
   | { readonly kind: "witness"; readonly slot: Slot };
 
+/** The replica of a shard, in the data directory of its node. */
+export interface InspectedCopy {
+  readonly shard: number;
+  /** Relative to the data directory. */
+  readonly folder: string;
+  readonly found: Inspection;
+}
+
+/** Gets null if the identity is unknown. */
+export type WordingOf = (identity: IdentityFile | null) => Wording;
+
 export class Inspection {
+  readonly #wordingOf: WordingOf;
   identity: IdentityFile | null = null;
   genesis: Genesis | null = null;
   log: LogFacts | null = null;
@@ -74,6 +89,12 @@ export class Inspection {
   readonly findings: Finding[] = [];
   /** Harmless remains of an interruption, which the next start cleans up. */
   readonly notes: Finding[] = [];
+  /** The three lists above have the entries of these copies too. */
+  readonly copies: InspectedCopy[] = [];
+
+  constructor(wordingOf: WordingOf) {
+    this.#wordingOf = wordingOf;
+  }
 
   find(file: string, offset: number | null, words: Words): void {
     this.findings.push({ file, offset, text: worded(words, this.wording) });
@@ -83,13 +104,8 @@ export class Inspection {
     this.notes.push({ file, offset, text: worded(words, this.wording) });
   }
 
-  /** The members of a server have names; those of a program may have none. */
   get wording(): Wording {
-    const named = (id: number | undefined) =>
-      this.identity?.cluster?.members.find((one) => one.id === id)?.name;
-    const own = named(this.identity?.replica);
-    if (own === undefined) return { ...serverWording(), noun: "replica" };
-    return serverWording({ ...NO_NAMES, own, nameOf: (id) => named(id) ?? String(id) });
+    return this.#wordingOf(this.identity);
   }
 
   /** Where lost data can come from. */

@@ -2,80 +2,96 @@
 // changed.
 
 import { readdir } from "node:fs/promises";
-import { join } from "node:path";
-import {
-  DataDirectoryError,
-  inWording,
-  REPLACE_MEMBER,
-  REPLICA,
-  say,
-} from "../../library/for-products/errors.js";
+import { join, relative } from "node:path";
+import { messageOf } from "../../base/thrown.js";
+import { decodeGenesis } from "../../paxos/cluster/genesis.js";
+import type { Slot } from "../../paxos/terms/ballot.js";
+import { inWording, REPLICA, say } from "../faults/sentence.js";
 import {
   assertHasReplica,
   assertWhole,
+  isHalfRestored,
+  UNFINISHED,
+  WORKSHOP,
+} from "../node/directory/whole-directory.js";
+import { FENCE_NAME, readFence, untilCopied } from "../replica/health/fence-file.js";
+import { OUSTED_NAME, Ousted, readOusting } from "../replica/health/ousted-file.js";
+import { WitnessState } from "../replica/state/witness-state.js";
+import { DataDirectoryError, REPLACE_MEMBER } from "../wal/data-directory-error.js";
+import type { Disk } from "../wal/disk.js";
+import {
   checkGenesis,
   checkNew,
-  compactedUpToOf,
-  type Disk,
-  FENCE_NAME,
   GENESIS_NAME,
-  IDENTITY_NAME,
   type IdentityFile,
-  isHalfRestored,
-  isMemberFile,
   LOCK_NAME,
-  lockForReading,
-  NodeDisk,
-  OUSTED_NAME,
-  Ousted,
-  PROMISE_NAMES,
-  readFence,
   readGenesis,
   readIdentity,
-  readOusting,
-  UNFINISHED,
-  untilCopied,
-  WitnessState,
-  WORKSHOP,
-} from "../../library/for-products/storage.js";
-import { decodeGenesis } from "../../paxos/cluster/genesis.js";
-import type { Slot } from "../../paxos/terms/ballot.js";
+} from "../wal/identity.js";
+import { isMemberFile } from "../wal/member-files.js";
+import { compactedUpToOf, IDENTITY_NAME } from "../wal/open-log.js";
+import { PROMISE_NAMES } from "../wal/promise-file.js";
 import { inspectLog } from "./inspect-log.js";
 import { inspectSnapshots } from "./inspect-snapshots.js";
-import { hasStore, inspectStore } from "./inspect-store.js";
-import { Inspection, type LogFacts } from "./inspection.js";
+import { type Finding, Inspection, type LogFacts, type WordingOf } from "./inspection.js";
 import { NotingDisk } from "./noting-disk.js";
+import type { Product } from "./product.js";
+import { isOfScratch, isOfStoredFiles, notCopied } from "./state-copy.js";
+import { StoppedReplica } from "./stopped-replica.js";
 
-export type { Finding, Inspection } from "./inspection.js";
+export interface InspectOptions {
+  productOf(dataDir: string): Promise<Product>;
+  readonly wordingOf: WordingOf;
+  /** Also reads every frame of the snapshots, and all of the state. */
+  readonly isDeep: boolean;
+}
 
-/** Inspects a state that the server does not know, and sets `found.state`. Returns whether the directory has one. */
-export type StateInspector = (path: string, found: Inspection, isDeep: boolean) => Promise<boolean>;
+/** Rejects with `DataDirectoryError` if the directory is in use, cannot be read, or contains no data of a replica. */
+export function inspectDirectory(path: string, options: InspectOptions): Promise<Inspection> {
+  return inspectWithCopies(path, options).catch((error: unknown) => {
+    throw isOfScratch(error) ? notCopied(error) : error;
+  });
+}
 
-/**
- * With `isDeep`, also reads every frame of the snapshots and every record of the store. Rejects with
- * `DataDirectoryError` if the directory is in use, cannot be read, or contains no data of a replica.
- */
-export async function inspectDirectory(
-  path: string,
-  isDeep: boolean,
-  inspectOther?: StateInspector,
-): Promise<Inspection> {
-  const lock = await lockForReading(path);
+function inspectWithCopies(path: string, options: InspectOptions): Promise<Inspection> {
+  return StoppedReplica.with(path, async ({ disk }) => {
+    const product = await options.productOf(path);
+    const found = await inspect(path, new NotingDisk(disk), product, options);
+    for (const copy of await product.copiesIn(path))
+      addCopy(found, copy.shard, relative(path, copy.path), await inspectCopy(copy.path, options));
+    return found;
+  });
+}
+
+/** One folder that cannot be inspected must not hide the others. */
+async function inspectCopy(path: string, options: InspectOptions): Promise<Inspection> {
   try {
-    return await inspect(path, new NotingDisk(NodeDisk.forReading(path)), isDeep, inspectOther);
-  } finally {
-    await lock.release();
+    return await inspectWithCopies(path, options);
+  } catch (error) {
+    if (!isOfStoredFiles(error)) throw error;
+    const found = new Inspection(options.wordingOf);
+    found.find("", null, messageOf(error));
+    return found;
   }
+}
+
+function addCopy(node: Inspection, shard: number, folder: string, found: Inspection): void {
+  const inFolder = (finding: Finding): Finding => ({ ...finding, file: join(folder, finding.file) });
+  node.findings.push(...found.findings.map(inFolder));
+  node.notes.push(...found.notes.map(inFolder));
+  // After a kill, every copy has a lock file, like the node.
+  node.leftOver.push(...found.leftOver.filter(({ file }) => file !== LOCK_NAME).map(inFolder));
+  node.copies.push({ shard, folder, found });
 }
 
 async function inspect(
   path: string,
   disk: NotingDisk,
-  isDeep: boolean,
-  inspectOther?: StateInspector,
+  { inspectState }: Product,
+  { wordingOf, isDeep }: InspectOptions,
 ): Promise<Inspection> {
   const files = await disk.list();
-  const found = new Inspection();
+  const found = new Inspection(wordingOf);
   if (await isHalfRestored(path, disk)) {
     found.find(WORKSHOP, null, UNFINISHED);
     return found;
@@ -98,13 +114,11 @@ async function inspect(
   await inspectFence(disk, found);
   const ousting = await readOusting(disk);
   if (ousting !== null) found.find(OUSTED_NAME, null, inWording(new Ousted(ousting), found.wording).message);
-  const isStore = await hasStore(path);
-  const isOther = !isStore && (await inspectOther?.(path, found, isDeep)) === true;
-  await inspectSnapshots(disk, found, !isStore && !isOther, isDeep);
-  if (isStore) await inspectStore(path, found, isDeep);
+  await inspectSnapshots(disk, found, inspectState === null, isDeep);
+  if (inspectState !== null) await inspectState(path, found, isDeep);
   else if (found.identity?.isWitness === true) {
     found.state = { kind: "witness", slot: (await WitnessState.open(disk)).held().slot };
-  } else if (!isOther) {
+  } else {
     const slot = found.snapshots.filter(({ isWhole }) => isWhole).at(-1)?.slot ?? 0;
     found.state = { kind: "snapshots", slot };
   }

@@ -1,18 +1,21 @@
 // Inspects the snapshots of a data directory: the first sector of each and, in a deep inspection, every frame.
+
 import {
-  type Disk,
   decodeFirstSector,
   FrameWalk,
-  readPart,
   SECTOR,
-  SNAPSHOT_DAMAGED,
-  SNAPSHOT_DIVERGED,
-  SNAPSHOT_FORMAT,
-  SNAPSHOT_NAME,
-  SNAPSHOT_NEW,
-  SNAPSHOT_PART,
+  FORMAT as SNAPSHOT_FORMAT,
   type SnapshotInfo,
-} from "../../library/for-products/storage.js";
+} from "../replica/snapshots/format.js";
+import {
+  DAMAGED as SNAPSHOT_DAMAGED,
+  DIVERGED as SNAPSHOT_DIVERGED,
+  NAME as SNAPSHOT_NAME,
+  NEW as SNAPSHOT_NEW,
+  PART as SNAPSHOT_PART,
+} from "../replica/snapshots/names.js";
+import type { Disk } from "../wal/disk.js";
+import { readPart } from "../wal/unreadable.js";
 import { type Inspection, KEEP_DAMAGED, type SnapshotFacts } from "./inspection.js";
 
 const LEFT_OVER: readonly [RegExp, string][] = [
@@ -39,15 +42,19 @@ export async function inspectSnapshots(
     const { bytes, fault } = await look(disk, name, slot, isDeep);
     snapshots.push({ name, slot, bytes, isWhole: fault === null });
     if (fault !== null)
-      found.find(name, fault.offset, `${fault.text}${fault.isDamage ? meaning(isMachine) : ""}`);
+      found.find(
+        name,
+        fault.offset,
+        `${fault.text}${fault.isDamage ? meaning(isMachine, found.wording.noun) : ""}`,
+      );
   }
   found.snapshots = snapshots;
 }
 
-function meaning(isMachine: boolean): string {
+function meaning(isMachine: boolean, noun: string): string {
   return isMachine
-    ? "; the next start sets it aside, and uses the previous snapshot with the log, or the state of another member"
-    : "; when another member needs it, it is set aside and a new one is written";
+    ? `; the next start sets it aside, and uses the previous snapshot with the log, or the state of another ${noun}`
+    : `; when another ${noun} needs it, it is set aside and a new one is written`;
 }
 
 interface Fault {
