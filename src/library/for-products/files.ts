@@ -12,7 +12,13 @@ export {
 export { isClusterWorker } from "../node/cluster-mode.js";
 export { SQLITE_MAGIC } from "../node/database-file.js";
 export { fileErrorIn, ofDataDirectory } from "../node/directory/file-errors.js";
-export { removeFile, renameFile, syncDirectory, syncDirectoryNow } from "../node/directory/file-names.js";
+export {
+  exists,
+  removeFile,
+  renameFile,
+  syncDirectory,
+  syncDirectoryNow,
+} from "../node/directory/file-names.js";
 export { makeDirectory } from "../node/directory/make-directory.js";
 export { listenAt } from "../node/network/listen.js";
 export { checkToken, fingerprintOf, hasToken } from "../node/network/tokens.js";

@@ -3,6 +3,7 @@ import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { DataDirectoryError } from "../../library/for-products/errors.js";
+import { exists } from "../../library/for-products/files.js";
 import { type Inspection, KEEP_DAMAGED } from "../../library/for-products/offline.js";
 import { SET_ASIDE } from "../../library/for-products/storage.js";
 import { askReader } from "../lmdb/reader-process.js";
@@ -18,26 +19,16 @@ const MS_PER_BYTE = 1 / 2000;
 
 /** Whether the machine keeps its state in a store, even if that was set aside. */
 export async function hasStore(path: string): Promise<boolean> {
-  return (await isThere(join(path, "store"))) || (await setAside(path)).length > 0;
+  return (await exists(join(path, "store"))) || (await setAside(path)).length > 0;
 }
 
 async function setAside(path: string): Promise<string[]> {
   return (await readdir(path)).filter((name) => SET_ASIDE.test(name)).sort();
 }
 
-async function isThere(path: string): Promise<boolean> {
-  try {
-    await stat(path);
-    return true;
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return false;
-    throw error;
-  }
-}
-
 /** Whether the path exists, but is of another kind. */
 async function isOther(path: string, kind: "isFile" | "isDirectory"): Promise<boolean> {
-  return (await isThere(path)) && !(await stat(path))[kind]();
+  return (await exists(path)) && !(await stat(path))[kind]();
 }
 
 export async function inspectStore(path: string, found: Inspection, isDeep: boolean): Promise<void> {
@@ -62,7 +53,7 @@ export async function inspectStore(path: string, found: Inspection, isDeep: bool
     );
     return;
   }
-  if (!(await isThere(join(path, FILE)))) {
+  if (!(await exists(join(path, FILE)))) {
     found.find(
       FILE,
       null,

@@ -7,6 +7,7 @@ import { get } from "node:https";
 import { join } from "node:path";
 import { type TestContext, test } from "node:test";
 import { freePorts } from "../../../test/support/free-port.js";
+import { olderDriver } from "../../../test/support/logged-sql-cluster.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { until } from "../../../test/support/until.js";
 import { createReplica } from "../../index.js";
@@ -15,7 +16,6 @@ import type { DatabaseFetch } from "../../sql/hrana/fetch-type.js";
 import { CertificateFolder } from "../../transport/tls/certificates-for-tests.js";
 import { anySql, driver, ORDERS, plainDatabase, prismaFolder } from "../machines-for-tests.js";
 import { extractDatabase } from "../shared/extract-database.js";
-import { olderDriver } from "./cluster-for-tests.js";
 import { createDatabase, type DatabaseOptions } from "./create-database.js";
 
 const TOKEN = "0123456789abcdef";

@@ -1,8 +1,8 @@
 // A migration of `createDatabase` blocks its replica, so the others keep the write lock for it.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { DatabaseCluster, TIMEOUTS } from "../../../test/support/logged-sql-cluster.js";
 import type { ProcessLife } from "../../testing/virtual/process-life.js";
-import { DatabaseCluster, TIMEOUTS } from "./cluster-for-tests.js";
 
 test("lock of the gone: a reservation ends with the process of its owner", () => {
   const world = new DatabaseCluster();

@@ -1,10 +1,15 @@
 // Sessions on a simulated cluster: what the search `sqlite` does not draw, and what each limit and refusal says.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import {
+  DatabaseCluster,
+  MOST_ANSWER_BYTES,
+  olderDriver,
+  TIMEOUTS,
+} from "../../../test/support/logged-sql-cluster.js";
 import type { TestClient } from "../../sql/hrana/client-for-tests.js";
 import { Answer, encodeLockRequest, Wish } from "../../sql/writers/lock-keeper.js";
 import { SqlTopic } from "../../sql/writers/topics.js";
-import { DatabaseCluster, MOST_ANSWER_BYTES, olderDriver, TIMEOUTS } from "./cluster-for-tests.js";
 import type { DatabaseMachine } from "./machine/machine.js";
 
 const SCHEMA = `

@@ -9,12 +9,8 @@ import {
   type TestStream,
 } from "../../../src/sql/hrana/client-for-tests.js";
 import type { StoredValue } from "../../../src/sql/queries/stored-value.js";
-import {
-  CRASHED,
-  type DatabaseCluster,
-  TIMEOUTS,
-} from "../../../src/sqlite/create-database/cluster-for-tests.js";
 import { splitScript } from "../../../src/sqlite/create-database/statements/statement.js";
+import { CRASHED, type DatabaseCluster, TIMEOUTS } from "../../../test/support/logged-sql-cluster.js";
 import type { Dice } from "../../dice.js";
 import { trace } from "../../search/current-run.js";
 import type { Schema } from "../schema.js";

@@ -2,10 +2,10 @@
 // up, migrations that are slow or too large, and entries that cannot be applied as they were tried.
 import assert from "node:assert/strict";
 import { Failure, TestClient, TestStream } from "../../../src/sql/hrana/client-for-tests.js";
-import { TIMEOUTS } from "../../../src/sqlite/create-database/cluster-for-tests.js";
 import { encodeEntry, type Step } from "../../../src/sqlite/create-database/machine/entry.js";
 import type { DatabaseMachine } from "../../../src/sqlite/create-database/machine/machine.js";
 import { type Runnable, statementOf } from "../../../src/sqlite/create-database/statements/statement.js";
+import { TIMEOUTS } from "../../../test/support/logged-sql-cluster.js";
 import type { Stage } from "./clients.js";
 import type { Situation } from "./situations.js";
 

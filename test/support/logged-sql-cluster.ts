@@ -1,16 +1,16 @@
 // Replicas of `createDatabase` on the simulated cluster of `synod/testing`.
 
-import { Failure, TestClient } from "../../sql/hrana/client-for-tests.js";
-import { HranaService } from "../../sql/hrana/service.js";
-import { Cluster } from "../../testing/cluster.js";
-import type { SomeMachine } from "../../testing/some-machine.js";
-import { driver } from "../machines-for-tests.js";
-import type { DriverConnection, SqliteDriver } from "../shared/native/driver.js";
-import { decodeEntry, type Entry } from "./machine/entry.js";
-import { databaseMachine } from "./machine/machine.js";
-import type { DatabaseReplica } from "./sessions/access.js";
-import { type Sessions, sessionsOf } from "./sessions/sessions.js";
-import { statementBackend } from "./statement-backend.js";
+import { Failure, TestClient } from "../../src/sql/hrana/client-for-tests.js";
+import { HranaService } from "../../src/sql/hrana/service.js";
+import { decodeEntry, type Entry } from "../../src/sqlite/create-database/machine/entry.js";
+import { databaseMachine } from "../../src/sqlite/create-database/machine/machine.js";
+import type { DatabaseReplica } from "../../src/sqlite/create-database/sessions/access.js";
+import { type Sessions, sessionsOf } from "../../src/sqlite/create-database/sessions/sessions.js";
+import { statementBackend } from "../../src/sqlite/create-database/statement-backend.js";
+import { driver } from "../../src/sqlite/machines-for-tests.js";
+import type { DriverConnection, SqliteDriver } from "../../src/sqlite/shared/native/driver.js";
+import { Cluster } from "../../src/testing/cluster.js";
+import type { SomeMachine } from "../../src/testing/some-machine.js";
 
 export const TIMEOUTS = { busyTimeoutMs: 15_000, idleTransactionMs: 5000 };
 export const MOST_ANSWER_BYTES = 1 << 20;
