@@ -1,8 +1,8 @@
 // Random full-text indexes of the column `mail`, in the forms that SQLite's manual describes, and their check.
 import assert from "node:assert/strict";
-import type { Dice } from "../../../../verify/dice.js";
-import { quoted } from "../../../sql/text/quoted.js";
-import type { TestDatabase } from "./databases-for-tests.js";
+import type { TestDatabase } from "../../src/cli/copy-back/rows/databases-for-tests.js";
+import { quoted } from "../../src/sql/text/quoted.js";
+import type { Dice } from "../../verify/dice.js";
 
 /** `partial` leaves out some rows. `manual` has no triggers: the application rebuilds it. */
 const KINDS = ["none", "none", "external", "partial", "manual", "own", "contentless"] as const;

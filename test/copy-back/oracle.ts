@@ -1,6 +1,6 @@
 // What a copy must leave in the database, worked out on arrays from the drawn schema. It shares no code with the
 // command, and uses no SQL.
-import type { DrawnReference, DrawnTable } from "./schemas-for-tests.js";
+import type { DrawnReference, DrawnTable } from "./schemas.js";
 
 /** Each value is its type and its content, or null. */
 export type Row = Readonly<Record<string, string | null>>;

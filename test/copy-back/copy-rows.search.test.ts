@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { SEED } from "../../../../test/support/seeded.js";
-import { Dice } from "../../../../verify/dice.js";
-import { quoted } from "../../../sql/text/quoted.js";
-import { countOf } from "../report.js";
-import { type TestDatabase, TestDatabases } from "./databases-for-tests.js";
-import { assertIntact, emptying, rebuilding } from "./indexes-for-tests.js";
-import { type Contents, expectedContents, type Row } from "./oracle-for-tests.js";
+import { countOf } from "../../src/cli/copy-back/report.js";
+import { type TestDatabase, TestDatabases } from "../../src/cli/copy-back/rows/databases-for-tests.js";
+import { quoted } from "../../src/sql/text/quoted.js";
+import { Dice } from "../../verify/dice.js";
+import { SEED } from "../support/seeded.js";
+import { assertIntact, emptying, rebuilding } from "./indexes.js";
+import { type Contents, expectedContents, type Row } from "./oracle.js";
 import {
   type DrawnTable,
   drawCondition,
@@ -18,7 +18,7 @@ import {
   drawTables,
   drawUpdate,
   drawWrite,
-} from "./schemas-for-tests.js";
+} from "./schemas.js";
 
 const RUNS = 12;
 const SCHEMA = "SELECT name, sql FROM sqlite_schema WHERE name <> 'sqlite_sequence' ORDER BY name";

@@ -1,8 +1,8 @@
 // Random schemas, and random writes to them. Values come from small sets, so that ids are reused and collide.
 
-import type { Dice } from "../../../../verify/dice.js";
-import { quoted } from "../../../sql/text/quoted.js";
-import { type DrawnIndex, drawIndex, indexDefinition, indexStatements } from "./indexes-for-tests.js";
+import { quoted } from "../../src/sql/text/quoted.js";
+import type { Dice } from "../../verify/dice.js";
+import { type DrawnIndex, drawIndex, indexDefinition, indexStatements } from "./indexes.js";
 
 export interface DrawnTable {
   readonly name: string;
