@@ -1,10 +1,11 @@
 // The database, for the commands that work on stopped data directories and on backups.
-import { existsSync } from "node:fs";
+import { statSync } from "node:fs";
 import { basename, join } from "node:path";
 import { latin1OfBytes } from "../base/latin1.js";
 import { withPart } from "../library/for-products/files.js";
 import {
   copyStateFolder,
+  filesInFolder,
   type Inspection,
   KEEP_DAMAGED,
   type Product,
@@ -19,17 +20,25 @@ import { openNodeDisk, PAGES_NAME, pagesFolder } from "./blocks/files/node-disk.
 import { PAGE_SIZES } from "./blocks/sizes.js";
 import { extractDatabase } from "./extract-database.js";
 import { pageMachineWithoutEngine, salvageCommand } from "./replica/pages/node-machine.js";
+import { generationOf } from "./replica/pages/saved/generation.js";
 import type { BlockHolder } from "./replica/pages/saved/journal.js";
 import { DAMAGED_NAME, keptPagesAmong, recover } from "./replica/pages/saved/recovery.js";
 import { SNAPSHOT_MARK } from "./replica/pages/state/snapshot-format.js";
 
 export const DATABASE: Product = {
   name: "synod/database",
-  ownsDirectory: async (dataDir) => existsSync(pagesFolder(dataDir)),
+  async ownsDirectory(dataDir) {
+    const files = await filesInFolder(PAGES_NAME, dataDir);
+    // A program's own state machine may have a folder of that name too.
+    return files !== null && (files.length === 0 || files.some((file) => generationOf(file) !== null));
+  },
   fitsHead: async (head) => latin1OfBytes(head).startsWith(SNAPSHOT_MARK),
   mark: "",
-  inspectState: (dataDir, found, isDeep) =>
-    withStateCopy(PAGES_NAME, dataDir, (copy) => inspectPages(dataDir, copy, found, isDeep)),
+  inspectState(dataDir, found, isDeep) {
+    const isNeeded = (file: string): boolean =>
+      generationOf(file) !== null && (isDeep || !file.endsWith(".pages"));
+    return withStateCopy(PAGES_NAME, dataDir, (copy) => inspectPages(dataDir, copy, found, isDeep), isNeeded);
+  },
   copiesIn: async () => [],
   copyState: (dataDir, folder) => copyStateFolder(PAGES_NAME, dataDir, folder).then(() => DATABASE),
   isReproducible: false,
@@ -51,12 +60,12 @@ async function inspectPages(
   const rebuilt = `when the replica notices this, it sets the database aside and rebuilds it: ${found.sourceOfState}`;
   const report = ({ file }: Damaged, problem: string): void =>
     found.find(join(PAGES_NAME, basename(file.path)), null, `${problem}; ${rebuilt}`);
-  const wasSetAside = existsSync(join(pagesFolder(dataDir), DAMAGED_NAME));
-  if (wasSetAside) {
+  const disk = await openNodeDisk({ dataDir: copy, mustSync: false });
+  const files = await disk.list();
+  if (files.includes(DAMAGED_NAME)) {
     const text = `a damaged database that was set aside; ${KEEP_DAMAGED}`;
     found.leftOver.push({ file: join(PAGES_NAME, DAMAGED_NAME), offset: null, text });
   }
-  const disk = await openNodeDisk({ dataDir: copy, mustSync: false });
   const damages: Damaged[] = [];
   const { saved, staged } = await recover(disk, PAGE_SIZES, (damage) => damages.push(damage));
   try {
@@ -64,12 +73,21 @@ async function inspectPages(
     if (damage !== undefined) return report(damage, damage.problem);
     const { slot, summary } = saved.head;
     found.state = { kind: "database", slot, bytes: summary.size };
-    if (slot === 0 && keptPagesAmong(await disk.list()) === DAMAGED_NAME) {
+    const kept = keptPagesAmong(await disk.list());
+    const wasSaved = files.some(
+      (file) => file.endsWith(".head") && statSync(join(pagesFolder(dataDir), file)).size > 0,
+    );
+    if (slot === 0 && kept === DAMAGED_NAME && files.includes(DAMAGED_NAME)) {
       const advice = `If a restart cannot rebuild it, save its rows with: ${salvageCommand(dataDir)}`;
-      const text = wasSetAside
-        ? `it was damaged, and is not rebuilt yet: ${found.sourceOfState}. ${advice}`
-        : `its heads are lost; ${rebuilt}`;
-      found.find(PAGES_NAME, null, text);
+      found.find(
+        PAGES_NAME,
+        null,
+        `it was damaged, and is not rebuilt yet: ${found.sourceOfState}. ${advice}`,
+      );
+    } else if (slot === 0 && kept === DAMAGED_NAME) {
+      found.find(PAGES_NAME, null, `its heads are lost; ${rebuilt}`);
+    } else if (wasSaved && kept === null && !files.some((file) => file.endsWith(".pages"))) {
+      found.find(PAGES_NAME, null, `its pages are missing; at the next start, ${found.sourceOfState}`);
     }
     if (!isDeep) return;
     checkBlocks(saved, range(0, saved.blocks), report);

@@ -1,10 +1,9 @@
 // The two older SQL forms, for the commands that work on stopped data directories and on backups.
-import { existsSync } from "node:fs";
-import { readdir } from "node:fs/promises";
 import { join } from "node:path";
 import { chunksOf } from "../library/for-products/files.js";
 import {
   copyStateFolder,
+  filesInFolder,
   firstMarked,
   type Product,
   STATE_MACHINE,
@@ -67,8 +66,9 @@ export const LOGGED_SQL: Product = {
 
 /** Null if there is no file. One whose schema is damaged must have an owner too, or nobody would check it. */
 async function ownerOfFile(dataDir: string): Promise<Product | null> {
-  const folder = join(dataDir, STORED.folder);
-  const file = (existsSync(folder) ? await readdir(folder) : []).find((name) => /^state-\d+\.db$/.test(name));
+  const file = (await filesInFolder(STORED.folder, dataDir))?.find((name) => /^state-\d+\.db$/.test(name));
   if (file === undefined) return null;
-  return (await firstMarked([LOGGED_SQL, NAMED_SQL], chunksOf(join(folder, file)))) ?? NAMED_SQL;
+  return (
+    (await firstMarked([LOGGED_SQL, NAMED_SQL], chunksOf(join(dataDir, STORED.folder, file)))) ?? NAMED_SQL
+  );
 }

@@ -118,6 +118,12 @@ test("members restored from a directory, and from its backup, form one cluster",
   );
 });
 
+test("the folder that a restore has left at its very end is no obstacle", async () => {
+  const { dataDir } = await member("restored");
+  mkdirSync(join(dataDir, "restoring"));
+  assert.deepEqual(await withSurvivorBackup(dataDir, SERVER, contentOf), { key: "value" });
+});
+
 /** Returns why the directory cannot be backed up. */
 async function refusalOf(dataDir: string): Promise<string> {
   const before = fingerprint(dataDir);

@@ -9,6 +9,8 @@ import { checkBackup } from "../../src/server/backup/backup-file.js";
 import { withBadSector } from "../support/bad-sector.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { copyGolden, GOLDEN } from "./golden-disk.js";
+import { unpackDirectory } from "./packed-directory.js";
+import { released } from "./released-members.js";
 import { writeStore } from "./store.js";
 
 test("each unreadable sector is reported with its meaning, and the rest is still inspected", async () => {
@@ -84,6 +86,20 @@ test("in the store: its data, its damage mark and the mark of its scrub", async 
   // The file can be read, but not copied.
   const copying = withBadSector(place("data.mdb"), [0, 0], look);
   await assert.rejects(copying, { name: "DataDirectoryError", message: /set TMPDIR to a directory/ });
+});
+
+test("in the pages of a database: the log is still inspected", async () => {
+  const directory = scratchFolder();
+  unpackDirectory(join(released("0.7.0"), "pages/data"), directory);
+  const file = join("database", "state-1.pages");
+  const look = () => inspectAnyDirectory(directory, true);
+  const { findings, log } = await withBadSector(join(directory, file), [0, 512], look);
+  assert.deepEqual(
+    findings.map((finding) => finding.file),
+    ["state"],
+  );
+  assert.match(findings[0]!.text, /^the disk cannot read all of it \(EIO\)/);
+  assert.equal(log?.closedInOrder, true);
 });
 
 test("a backup with a bad sector is refused with a sentence that names the file", async () => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
-import { readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { OWN_MACHINE, PRODUCTS, productOfDirectory } from "../../src/cli/offline/products.js";
@@ -60,7 +60,7 @@ function assertProblem(dataDir: string, line: RegExp): void {
 }
 
 test("every product has a recording here", () => {
-  assert.deepEqual([...RECORDINGS.keys()], [...PRODUCTS, OWN_MACHINE]);
+  assert.deepEqual(new Set(RECORDINGS.keys()), new Set([...PRODUCTS, OWN_MACHINE]));
 });
 
 for (const [product, { recording, file, state }] of RECORDINGS) {
@@ -106,6 +106,23 @@ test("a database that has lost its heads, or was set aside, has a problem until 
     /^database: it was damaged, and is not rebuilt yet: .* synod sql salvage \S+ saved\.db$/m,
   );
   assert.match(synod("status", dataDir).said, /leftover: database\/damaged\.db/);
+});
+
+test("a database whose pages were deleted has a problem", () => {
+  const dataDir = unpacked("pages/data");
+  rmSync(join(dataDir, PAGES));
+  assertProblem(dataDir, /^database: its pages are missing; /m);
+});
+
+test("the folder of another product does not change whose directory it is", async () => {
+  for (const [product, { recording }] of RECORDINGS) {
+    if (product === DATABASE) continue;
+    const dataDir = unpacked(recording);
+    mkdirSync(join(dataDir, "database"));
+    // The first is left by a mistaken `openDatabase`.
+    writeFileSync(join(dataDir, "database", product === OWN_MACHINE ? "app.db" : "state-1.pages"), "");
+    assert.equal(await productOfDirectory(dataDir), product);
+  }
 });
 
 test("a temporary folder that cannot be used is not blamed on the data directory", () => {

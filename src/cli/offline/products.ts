@@ -22,14 +22,17 @@ export const OWN_MACHINE: Product = {
   extract: extractFile,
 };
 
-/** Whatever none of them owns is of `OWN_MACHINE`. */
+/**
+ * Whatever none of them owns is of `OWN_MACHINE`. The database comes last, because opening it by mistake leaves its
+ * empty files in the directory of another product.
+ */
 export const PRODUCTS: readonly Product[] = [
   SERVER,
-  DATABASE,
-  LOGGED_SQL,
-  NAMED_SQL,
   OBJECTS,
   SHARDED_OBJECTS,
+  LOGGED_SQL,
+  NAMED_SQL,
+  DATABASE,
 ];
 
 export async function productOfDirectory(dataDir: string): Promise<Product> {

@@ -3,7 +3,7 @@
 export { type Inspection, KEEP_DAMAGED } from "../offline/inspection.js";
 export { firstMarked, type Product, STATE_MACHINE } from "../offline/product.js";
 export { createRestored, restoredSumOf } from "../offline/restored-directory.js";
-export { copyStateFolder, withStateCopy } from "../offline/state-copy.js";
+export { copyStateFolder, filesInFolder, withStateCopy } from "../offline/state-copy.js";
 export { StoppedReplica } from "../offline/stopped-replica.js";
 export { membersAmong, type Survivors, withSurvivors } from "../offline/survivors.js";
 export type { RestoredFrom } from "../wal/identity.js";

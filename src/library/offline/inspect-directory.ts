@@ -3,6 +3,7 @@
 
 import { readdir } from "node:fs/promises";
 import { join, relative } from "node:path";
+import { isIoError } from "../../base/io-error.js";
 import { messageOf } from "../../base/thrown.js";
 import { decodeGenesis } from "../../paxos/cluster/genesis.js";
 import type { Slot } from "../../paxos/terms/ballot.js";
@@ -115,9 +116,14 @@ async function inspect(
   const ousting = await readOusting(disk);
   if (ousting !== null) found.find(OUSTED_NAME, null, inWording(new Ousted(ousting), found.wording).message);
   await inspectSnapshots(disk, found, inspectState === null, isDeep);
-  if (inspectState !== null) await inspectState(path, found, isDeep);
-  else if (found.identity?.isWitness === true) {
+  if (found.identity?.isWitness === true) {
     found.state = { kind: "witness", slot: (await WitnessState.open(disk)).held().slot };
+  } else if (inspectState !== null) {
+    await inspectState(path, found, isDeep).catch((error: unknown) => {
+      if (!isIoError(error)) throw error;
+      const advice = `if you move its folder away, ${found.sourceOfState}; check the disk`;
+      found.find("state", null, `the disk cannot read all of it (EIO); ${advice}`);
+    });
   } else {
     const slot = found.snapshots.filter(({ isWhole }) => isWhole).at(-1)?.slot ?? 0;
     found.state = { kind: "snapshots", slot };

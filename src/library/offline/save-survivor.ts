@@ -9,7 +9,7 @@ import { REPLICA, say } from "../faults/sentence.js";
 import { StateCorrupt } from "../machine/machine.js";
 import { type IfTaken, withTemporaryFile } from "../node/backup/local-files.js";
 import { NodeDisk } from "../node/directory/node-disk.js";
-import { assertHasReplica, assertWhole } from "../node/directory/whole-directory.js";
+import { assertHasReplica, assertWhole, WORKSHOP } from "../node/directory/whole-directory.js";
 import { stateOf } from "../node/rewind/replaying.js";
 import { type StateForm, saveBackup } from "../node/rewind/rewinding.js";
 import { readFence } from "../replica/health/fence-file.js";
@@ -21,7 +21,7 @@ import { readDigests } from "../replica/state/digest-file.js";
 import { decodeMeta } from "../replica/state/meta.js";
 import { DataDirectoryError, directoryError } from "../wal/data-directory-error.js";
 import type { Product } from "./product.js";
-import { isOfScratch, notCopied } from "./state-copy.js";
+import { filesInFolder, isOfScratch, notCopied } from "./state-copy.js";
 import { type AnyMachine, type Replayed, StoppedReplica } from "./stopped-replica.js";
 
 export interface SavedSurvivor {
@@ -104,7 +104,8 @@ async function takeSnapshot(
 
 async function executeLog(replica: StoppedReplica, machine: AnyMachine, product: Product): Promise<Replayed> {
   const { disk } = replica;
-  await assertRestored(disk);
+  // The mark of an unfinished restore is a file. `assertWhole` has judged the server's folder of the same name.
+  if ((await filesInFolder(WORKSHOP, replica.path)) === null) await assertRestored(disk);
   if ((await readFence(disk)) !== null)
     throw directoryError(say`its state differs from that of the other ${REPLICA}s`);
   // Digests need the roster, and with it the backup would differ from that of earlier releases.

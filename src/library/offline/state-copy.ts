@@ -1,22 +1,45 @@
 // Temporary copies of a stopped replica's state. Opening a state writes to it, even if it is only read afterwards.
-import { chmod, constants, copyFile, mkdir, readdir, writeFile } from "node:fs/promises";
+import { chmod, constants, copyFile, mkdir, readdir, stat, truncate, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { readAgain } from "../../base/io-error.js";
 import { isNoSpace } from "../../base/no-space.js";
 import { messageOf } from "../../base/thrown.js";
 import { withTemporaryFile } from "../node/backup/local-files.js";
 import { fileErrorIn } from "../node/directory/file-errors.js";
+import { exists } from "../node/directory/file-names.js";
 import { DataDirectoryError } from "../wal/data-directory-error.js";
 
-/** Copies the folder `name`, whose state is in files that are called `state-*`, from one data directory to another. */
-export async function copyStateFolder(name: string, from: string, to: string): Promise<void> {
+/** Chooses the files whose content is copied. */
+type IsNeeded = (file: string) => boolean;
+
+/** Null unless the data directory has a folder of that name. */
+export async function filesInFolder(name: string, dataDir: string): Promise<string[] | null> {
+  const path = join(dataDir, name);
+  return (await exists(path)) && (await stat(path)).isDirectory() ? readdir(path) : null;
+}
+
+/**
+ * Copies the folder `name` from one data directory to another. A file that is not needed, such as a state that was set
+ * aside, keeps only its name and size, and takes no space.
+ */
+export async function copyStateFolder(
+  name: string,
+  from: string,
+  to: string,
+  isNeeded: IsNeeded = (file) => file.startsWith("state-"),
+): Promise<void> {
   await mkdir(join(to, name), { recursive: true });
   for (const file of await readdir(join(from, name))) {
+    const original = join(from, name, file);
     const copy = join(to, name, file);
-    // Of a state that was set aside, only the name matters.
-    if (!file.startsWith("state-")) await writeFile(copy, "");
-    else await copyFile(join(from, name, file), copy, constants.COPYFILE_FICLONE);
-    await chmod(copy, 0o600);
+    if (isNeeded(file)) {
+      await readAgain(() => copyFile(original, copy, constants.COPYFILE_FICLONE));
+      await chmod(copy, 0o600);
+    } else {
+      await writeFile(copy, "");
+      await truncate(copy, (await stat(original)).size);
+    }
   }
 }
 
@@ -25,9 +48,10 @@ export function withStateCopy<T>(
   name: string,
   dataDir: string,
   use: (copy: string) => Promise<T>,
+  isNeeded?: IsNeeded,
 ): Promise<T> {
   return withTemporaryFile(async (copy) => {
-    await copyStateFolder(name, dataDir, copy);
+    await copyStateFolder(name, dataDir, copy, isNeeded);
     return use(copy);
   });
 }

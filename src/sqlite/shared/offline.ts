@@ -9,6 +9,7 @@ import { type Inspection, withStateCopy } from "../../library/for-products/offli
 import { extractDatabase } from "./extract-database.js";
 import { DatabaseFolder } from "./files/database-folder.js";
 import { builtInDriverIfAny, localErrorOf, type SqliteDriver } from "./native/driver.js";
+import { isUnreadableSchema } from "./state/integrity.js";
 
 /** Where a product has its file, and how that is read. */
 export interface StoredDatabase<Head> {
@@ -63,7 +64,9 @@ export function readLastCommit<Head>(
     } catch (error) {
       const cause = error instanceof StateCorrupt ? error.cause : error;
       if (localErrorOf(cause) === "full") throw noSpace(`no space left for ${path}`, cause);
-      const what = cause instanceof MachineMismatch ? "damaged, or of a later release of Synod" : "damaged";
+      let what = "damaged";
+      if (cause instanceof MachineMismatch) what += ", or of a later release of Synod";
+      else if (isUnreadableSchema(cause)) what += ", or of a later version of SQLite";
       throw new Unusable(`it is ${what} (${messageOf(cause).replaceAll(path, "the file")})`);
     }
   });
