@@ -159,8 +159,10 @@ function build(wanted) {
   rmSync(FRESH, { recursive: true, force: true });
   run(process.execPath, [COMPILER, "-p", "tsconfig.json", "--outDir", FRESH]);
   run(process.execPath, ["scripts/bundle-packages.js", FRESH]);
-  run(process.execPath, ["scripts/bundle-commonjs.js", FRESH]);
-  if (existsSync("src/cli")) run(process.execPath, ["scripts/bundle-program.js", FRESH]);
+  if (existsSync("src/cli")) {
+    run(process.execPath, ["scripts/bundle-program.js", FRESH]);
+    run(process.execPath, ["scripts/bundle-commonjs.js", FRESH]);
+  }
   if (existsSync("src/playground/page")) run(process.execPath, ["scripts/bundle-page.js", FRESH]);
   writeFileSync(join(FRESH, ".built"), wanted);
   rmSync("dist", { recursive: true, force: true });

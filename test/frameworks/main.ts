@@ -46,7 +46,7 @@ async function installed(t: TestContext): Promise<Project> {
   const modules = join(project.example.folder, "node_modules");
   unlinkSync(join(modules, "synod"));
   cpSync(await ormPackages("test/frameworks"), modules, { recursive: true, verbatimSymlinks: true });
-  for (const part of ["package.json", "dist/src", "dist/cjs"])
+  for (const part of ["package.json", "dist/program", "dist/cjs", "dist/src/packages"])
     cpSync(join(ROOT, part), join(modules, "synod", part), { recursive: true });
   return project;
 }

@@ -36,7 +36,7 @@ for (const path of paths) {
     const file = `${path.slice(1)}/index`;
     assert.deepEqual(exports[path]!.require, {
       types: `./dist/cjs${file}.d.ts`,
-      "module-sync": `./dist/src${file}.js`,
+      "module-sync": `./dist/program${file}.js`,
       default: `./dist/cjs${file}.js`,
     });
     const own: Exports = await import(name);

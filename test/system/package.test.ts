@@ -45,10 +45,16 @@ describe("npm pack", () => {
   });
 
   test("contains the program, the library and its documents, and nothing else", () => {
-    const needed = ["bin/synod.js", "dist/src/index.js", "dist/src/index.d.ts", "README.md", "LICENSE"];
+    const needed = [
+      "bin/synod.js",
+      "dist/program/index.js",
+      "dist/program/index.d.ts",
+      "README.md",
+      "LICENSE",
+    ];
     for (const path of [...needed, "dist/program/playground.html"]) assert.ok(files.includes(path), path);
     const allowed =
-      /^(?:(?:bin|deploy|docs|examples)\/|dist\/(?:cjs|program|src)\/|package\.json$|(?:README|CHANGELOG|SECURITY)\.md$|LICENSE$)/;
+      /^(?:(?:bin|deploy|docs|examples)\/|dist\/(?:cjs|program|src\/packages)\/|package\.json$|(?:README|CHANGELOG|SECURITY)\.md$|LICENSE$)/;
     const odd = files.filter(
       (path) => !allowed.test(path) || /^dist\/.*(?:\.test\.|-contract\.|-for-tests\.|\.built$)/.test(path),
     );
@@ -85,7 +91,7 @@ describe("npm pack", () => {
   test("a running program can load its other parts after another build, because their names stay the same", () => {
     const parts = files.filter((path) => /^dist\/program\/.*\.js$/.test(path));
     const texts = parts.map((path) => readFileSync(join(ROOT, path), "utf8"));
-    const loaded = texts.flatMap((text) => text.match(/(?<=\bimport\("\.\/)[^"]*/g) ?? []);
+    const loaded = texts.flatMap((text) => text.match(/(?<=\bimport\("\.\.?\/)[^"]*/g) ?? []);
     assert.ok(loaded.includes("json.js"), String(loaded));
     for (const name of loaded) assert.doesNotMatch(name, /-[0-9A-Z]{8}\.js$/);
   });

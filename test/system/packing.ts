@@ -11,9 +11,11 @@ export function run(cwd: string, command: string, ...args: string[]): string {
   return execFileSync(command, args, { cwd, env, encoding: "utf8", stdio: ["ignore", "pipe", "pipe"] });
 }
 
-/** Writes the archive into `folder`. Returns its name, and the paths of the files in it. */
-export function pack(folder: string): { filename: string; paths: string[] } {
+/** Writes the archive into `folder`. Returns its name, and the paths and total size of the files in it. */
+export function pack(folder: string): { filename: string; paths: string[]; unpackedSize: number } {
   const packed = run(ROOT, "npm", "pack", "--json", "--ignore-scripts", "--pack-destination", folder);
-  const [{ filename, files }] = JSON.parse(packed) as [{ filename: string; files: { path: string }[] }];
-  return { filename, paths: files.map(({ path }) => path) };
+  const [{ filename, files, unpackedSize }] = JSON.parse(packed) as [
+    { filename: string; files: { path: string }[]; unpackedSize: number },
+  ];
+  return { filename, paths: files.map(({ path }) => path), unpackedSize };
 }

@@ -70,10 +70,7 @@ export function assemblyOf({ path, cacheSize, search, settings, replica }: Setup
 }
 
 export function startThread(part: "hub" | "host", workerData: HubData | HostData): Worker {
-  const url = new URL(
-    `dist/src/objects/shards/threads/${part}-thread.js`,
-    packageOf(workerData.synodSetup.path),
-  );
+  const url = new URL(`dist/program/${part}-thread.js`, packageOf(workerData.synodSetup.path));
   // Workers inherit the process's flags, and `--input-type` forbids a file as the entry point.
   const source = encodeURIComponent(`import ${JSON.stringify(url)}`);
   return new Worker(new URL(`data:text/javascript,${source}`), {
