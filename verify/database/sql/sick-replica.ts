@@ -21,6 +21,8 @@ const MAX_STALLED_MS = 2000;
 const MAX_STALLED_BY_LEADER_MS = 6000;
 /** A replica on a thin link may write, and even lead, while that link keeps up. Calls are then slow, but steady. */
 const THIN_LINK = { stallMs: 2500 };
+/** A witness gets no values, so it does not find the leader slow, and nobody can replace that one (E8). */
+const THIN_LEADER_WITH_WITNESS = { stallMs: MAX_STALLED_BY_LEADER_MS };
 const AT_ONCE_MS = 50;
 /** The history ignores what runs under this number. */
 const NO_CLIENT = -1;
@@ -120,11 +122,12 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
   const keepWriting = async (): Promise<void> => {
     for (; !isOver; await world.sleep(200)) await write(id);
   };
+  const staysLeader = id === world.leader && world.holders.length < world.ids.length;
   const checked = checkMajorityServes({
     fault,
     durationMs: DURATION_MS,
     maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
-    ...(fault === "a minority's links stay thin" && THIN_LINK),
+    ...(fault === "a minority's links stay thin" && (staysLeader ? THIN_LEADER_WITH_WITNESS : THIN_LINK)),
     callers: world.holders.filter((each) => each !== id).map((healthy) => () => write(healthy)),
     now: () => world.time.now(),
     sleep: (ms) => world.sleep(ms),
