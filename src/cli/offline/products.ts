@@ -1,4 +1,5 @@
 // The one list of products, for all commands that work on stopped data directories and on backups.
+import { statSync } from "node:fs";
 import { DATABASE } from "../../database/product.js";
 import type { Wording } from "../../library/faults/wording.js";
 import { peekInto } from "../../library/node/directory/whose-directory.js";
@@ -35,7 +36,9 @@ export const PRODUCTS: readonly Product[] = [
   DATABASE,
 ];
 
+/** What is no directory is reported when it is opened. */
 export async function productOfDirectory(dataDir: string): Promise<Product> {
+  if (statSync(dataDir, { throwIfNoEntry: false })?.isDirectory() !== true) return OWN_MACHINE;
   for (const product of PRODUCTS) if (await product.ownsDirectory(dataDir)) return product;
   return OWN_MACHINE;
 }

@@ -33,7 +33,7 @@ const GIVE_PROGRAM = "add --objects with the module that exports the objects";
 
 /** Whether any of them has objects. One that is no directory is reported later. */
 export async function areOfObjects(dataDirs: readonly string[]): Promise<boolean> {
-  for (const dataDir of dataDirs.filter((path) => statSync(path, { throwIfNoEntry: false })?.isDirectory()))
+  for (const dataDir of dataDirs)
     if ([OBJECTS, SHARDED_OBJECTS].includes(await productOfDirectory(dataDir))) return true;
   return false;
 }
