@@ -34,6 +34,7 @@ export const LAYOUT: Layout = {
       "server objects database sqlite/products.ts sqlite/shared sql client library playground transport base",
     ),
     "src/status-page": inSource("library/admin playground/page"),
+    "src/volume": inSource("database/index.ts base"),
     "src/server": inSource("library/for-products transport paxos base"),
     "src/testing": inSource("objects library playground paxos runtime base"),
     "src/objects": inSource("sqlite/shared library/for-products paxos runtime base"),
@@ -72,12 +73,13 @@ export const LAYOUT: Layout = {
   },
   order: {
     src: words(
-      "cli status-page server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
+      "cli status-page volume server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
     ),
     "src/cli": words(
       "snapshot copy-back offline admin etcd sql playground stored daemon variables.ts format failures.ts",
     ),
     "src/cli/etcd": words("dev migrate serve client print"),
+    "src/volume": words("ownership mount fuse files store"),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words(

@@ -33,6 +33,7 @@ import { STEP_MUTANTS } from "./step-mutants.js";
 import { STORE_MUTANTS } from "./store-mutants.js";
 import { SYNC_MUTANTS } from "./sync-mutants.js";
 import { VOIDING_MUTANTS } from "./voiding-mutants.js";
+import { VOLUME_MUTANTS } from "./volume-mutants.js";
 import { WAL_MUTANTS } from "./wal-mutants.js";
 import { WATCH_MUTANTS } from "./watch-mutants.js";
 import { WITNESS_MUTANTS } from "./witness-mutants.js";
@@ -73,4 +74,5 @@ export const MUTANTS: readonly Mutant[] = [
   ...ARCHIVE_MUTANTS,
   ...COPY_BACK_MUTANTS,
   ...ISOLATION_MUTANTS,
+  ...VOLUME_MUTANTS,
 ];

@@ -120,6 +120,12 @@ const SEEDED = {
     load: async () => (await import("../database/pages/search.js")).search,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
+  volume: {
+    what: "the files and the owners of a volume on that database, against a model",
+    folders: ["verify/database", "verify/sim", "verify/volume", "verify/world"],
+    load: async () => (await import("../volume/search.js")).search,
+    suites: { check: ["--seeds 1-3"], ci: ["--seeds 1-15"], nightly: [newSeeds(500)] },
+  },
   sqlite: {
     what: "named commands and createDatabase against plain SQLite",
     folders: ["verify/sqlite"],

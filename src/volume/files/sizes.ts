@@ -1,0 +1,12 @@
+// The bounds of a volume (M10). The search runs it with tiny ones.
+
+export interface VolumeSizes {
+  /** A commit begins at once when a batch is so large. At twice that, changes wait. */
+  readonly batchBytes: number;
+  /** One step deletes at most so many chunks. */
+  readonly stepChunks: number;
+  /** Nothing grows into the last so many bytes of the disk, which the log and deletions need. */
+  readonly reservedBytes: number;
+}
+
+export const VOLUME_SIZES: VolumeSizes = { batchBytes: 1 << 20, stepChunks: 2048, reservedBytes: 128 << 20 };

@@ -1,0 +1,78 @@
+// An owner's lease (M6). It ends one timeout after the last check that has found its epoch began. Every check that
+// begins after a successor's commit sees that, so the lease is over one timeout after that commit at the latest.
+import type { CancelSignal } from "../../base/cancel.js";
+import { sleep } from "../../base/wait.js";
+import { isPassing } from "../store/connection.js";
+import { EpochLost, readTenure } from "../store/tenure.js";
+import type { SupervisorPorts } from "./ports.js";
+
+const CHECK_MS = 1000;
+/** With a short timeout, the checks come more often. */
+const MIN_CHECKS_PER_LEASE = 5;
+
+export class LeaseExpired extends Error {
+  constructor(timeoutMs: number) {
+    super(`no majority has confirmed this owner for ${timeoutMs} ms`);
+  }
+}
+
+export interface LeaseHolder {
+  readonly signal: CancelSignal;
+  onExtended(): void;
+  giveUp(cause: unknown): void;
+}
+
+export class Lease {
+  readonly #ports: Pick<SupervisorPorts, "clock" | "connection" | "peers" | "settings">;
+  readonly #holder: LeaseHolder;
+  /** On the supervisor's clock. */
+  endsAt: number;
+
+  /** Make it before the commit that begins the epoch is tried, which then counts as its first check. */
+  constructor(
+    ports: Pick<SupervisorPorts, "clock" | "connection" | "peers" | "settings">,
+    holder: LeaseHolder,
+  ) {
+    this.#ports = ports;
+    this.#holder = holder;
+    this.endsAt = ports.clock.now() + ports.settings.failoverTimeoutMs;
+    this.#expire().catch(holder.giveUp);
+  }
+
+  /** A process that was paused may get here before its timers. Once this has failed, the lease is never extended. */
+  check(): void {
+    const { clock, settings } = this.#ports;
+    if (clock.now() >= this.endsAt) this.#holder.giveUp(new LeaseExpired(settings.failoverTimeoutMs));
+  }
+
+  /** A check that hangs does not hold up the next one. */
+  async keep(epoch: number): Promise<void> {
+    const { clock, settings } = this.#ports;
+    const { signal, giveUp } = this.#holder;
+    while (!signal.aborted) {
+      this.#confirm(epoch).catch((error: unknown) => isPassing(error) || giveUp(error));
+      await sleep(clock, Math.min(CHECK_MS, settings.failoverTimeoutMs / MIN_CHECKS_PER_LEASE), signal);
+    }
+  }
+
+  async #confirm(epoch: number): Promise<void> {
+    const { clock, connection, peers, settings } = this.#ports;
+    const beganAt = clock.now();
+    if (!(await peers.catchUp())) return;
+    if ((await readTenure(connection))?.epoch !== epoch) throw new EpochLost();
+    // The keeper may have killed the command already.
+    this.check();
+    if (this.#holder.signal.aborted) return;
+    this.endsAt = Math.max(this.endsAt, beganAt + settings.failoverTimeoutMs);
+    this.#holder.onExtended();
+  }
+
+  async #expire(): Promise<void> {
+    const { clock } = this.#ports;
+    const { signal } = this.#holder;
+    while (!signal.aborted) {
+      await sleep(clock, Math.max(1, this.endsAt - clock.now()), signal);
+      this.check();
+    }
+  }
+}

@@ -1,0 +1,70 @@
+// Finds out whether a majority has lost sight of the owner (M7). Each supervisor keeps asking all others whether they
+// hold or await the lease, and tells whoever asks whether it has heard a yes lately.
+import { every } from "../../base/wait.js";
+import type { SupervisorPorts } from "./ports.js";
+
+export const ASK_MS = 100;
+/** An owner is missed after this time, and a report of that counts for as long. */
+const SILENCE_MS = 1000;
+
+const Answer = { hasHeard: 0, isOwner: 1, missesOwner: 2 } as const;
+
+export class OwnerWatch {
+  readonly #ports: Pick<SupervisorPorts, "clock" | "peers">;
+  readonly #isOwner: () => boolean;
+  /** A supervisor that has just started has not listened for long enough. */
+  #heardAt: number;
+  /** When each member has last said that it misses the owner, unless it has said something else since. */
+  readonly #missedAt = new Map<number, number>();
+  /** A slow member gets one question at a time. */
+  readonly #asked = new Set<number>();
+  readonly stop: () => void;
+
+  constructor(
+    ports: Pick<SupervisorPorts, "clock" | "peers">,
+    isOwner: () => boolean,
+    onBroken: (error: unknown) => void,
+  ) {
+    this.#ports = ports;
+    this.#isOwner = isOwner;
+    this.#heardAt = ports.clock.now();
+    this.stop = every(ports.clock, ASK_MS, () => {
+      if (isOwner()) this.noteOwner();
+      for (const { id } of ports.peers.members()) this.#ask(id).catch(onBroken);
+    });
+  }
+
+  answer(): Uint8Array {
+    if (this.#isOwner()) return Uint8Array.of(Answer.isOwner);
+    return Uint8Array.of(this.#missesOwner ? Answer.missesOwner : Answer.hasHeard);
+  }
+
+  /** Also call this for a new epoch, whose owner nobody may have asked yet. */
+  noteOwner(): void {
+    this.#heardAt = this.#ports.clock.now();
+  }
+
+  get isOwnerLost(): boolean {
+    const { clock, peers } = this.#ports;
+    const voters = peers.members().filter(({ isVoter }) => isVoter);
+    const missing = voters.filter(
+      ({ id }) => id === peers.self || clock.now() < (this.#missedAt.get(id) ?? -Infinity) + SILENCE_MS,
+    );
+    return this.#missesOwner && 2 * missing.length > voters.length;
+  }
+
+  get #missesOwner(): boolean {
+    return this.#ports.clock.now() >= this.#heardAt + SILENCE_MS;
+  }
+
+  async #ask(member: number): Promise<void> {
+    const { clock, peers } = this.#ports;
+    if (member === peers.self || this.#asked.has(member)) return;
+    this.#asked.add(member);
+    const answer = (await peers.ask(member))?.[0];
+    this.#asked.delete(member);
+    if (answer === Answer.isOwner) this.noteOwner();
+    if (answer === Answer.missesOwner) this.#missedAt.set(member, clock.now());
+    else this.#missedAt.delete(member);
+  }
+}

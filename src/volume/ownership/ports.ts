@@ -1,0 +1,74 @@
+// What a supervisor needs of its process and its machine, and what it reports.
+import type { Clock } from "../../base/clock.js";
+import type { DiskSpace } from "../files/context.js";
+import type { FileSystem } from "../files/file-system.js";
+import type { VolumeSizes } from "../files/sizes.js";
+import type { Connection } from "../store/connection.js";
+import type { Inode } from "../store/records.js";
+
+export interface Settings {
+  /** The length of a lease. */
+  readonly failoverTimeoutMs: number;
+  /** How long the command has for ending by itself. */
+  readonly shutdownTimeoutMs: number;
+  /** A supervisor without peers ends with its command. */
+  readonly isLone: boolean;
+  /** Who owns the root directory of a new volume. */
+  readonly rootOwner: Pick<Inode, "uid" | "gid">;
+  readonly sizes: VolumeSizes;
+}
+
+export interface Peers {
+  readonly self: number;
+  /** It has no files, and only says what it has heard of the owner. */
+  readonly isWitness: boolean;
+  members(): readonly { readonly id: number; readonly isVoter: boolean }[];
+  /** Resolves with what that member's supervisor answers, or with null if it does not. */
+  ask(member: number): Promise<Uint8Array | null>;
+  /** Resolves with whether this replica now has all that was committed before the call. */
+  catchUp(): Promise<boolean>;
+  /** Asks for the leadership, because a commit at the leader is quicker. It may come to nothing. */
+  askToLead(): void;
+}
+
+/** The user's command, with all its descendants. */
+export interface Command {
+  /** Resolves with its exit status, once all of them are gone. */
+  readonly ended: Promise<number>;
+  /** Asks it to end. */
+  terminate(): void;
+  kill(): void;
+}
+
+/** The mount of one term, and the keeper of its commands. */
+export interface Workplace {
+  /** The keeper kills the command at that time on the supervisor's clock, even if the supervisor is stuck (M6). */
+  keepUntil(leaseEnd: number): void;
+  start(): Command;
+  /**
+   * Kills the command, and unmounts. It is called once. It must force the unmount before it waits for the command,
+   * because a process cannot die while its request has no answer, and after giving up none gets one.
+   */
+  end(): Promise<void>;
+}
+
+export type OwnerEvent =
+  | { readonly kind: "tookOver"; readonly epoch: number; readonly waitMs: number }
+  | { readonly kind: "mountFailed"; readonly cause: unknown }
+  | { readonly kind: "started" }
+  | { readonly kind: "ended"; readonly status: number; readonly failures: number }
+  | { readonly kind: "released"; readonly successor: number }
+  | { readonly kind: "gaveUp"; readonly cause: unknown };
+
+export interface SupervisorPorts {
+  readonly settings: Settings;
+  readonly clock: Clock;
+  readonly connection: Connection;
+  readonly peers: Peers;
+  /** No other process has the same. */
+  readonly runId: string;
+  disk(): DiskSpace;
+  /** Mounts the files. `giveUp` is for a mount that fails later. */
+  open(files: FileSystem, giveUp: (cause: unknown) => void): Promise<Workplace>;
+  report(event: OwnerEvent): void;
+}

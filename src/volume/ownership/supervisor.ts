@@ -1,0 +1,94 @@
+// One machine's part in running a command on a volume: it stands by until the volume needs an owner (M7), serves a
+// term, and stands by again. It outlives the command, so a broken release never costs the majority (M8).
+import { newCancelController } from "../../base/cancel.js";
+import { sleep } from "../../base/wait.js";
+import { isPassing } from "../store/connection.js";
+import { ANYONE, readTenure, type Tenure } from "../store/tenure.js";
+import { ASK_MS, OwnerWatch } from "./owner-watch.js";
+import type { SupervisorPorts } from "./ports.js";
+import { Term } from "./term.js";
+
+export class Supervisor {
+  readonly #ports: SupervisorPorts;
+  readonly #watch: OwnerWatch;
+  readonly #stopping = newCancelController();
+  #claims = 0;
+  #failure: { readonly cause: unknown } | null = null;
+  /** The tenure as it was last read, and since when it has been like that. */
+  #seen: { readonly tenure: Tenure | null; readonly since: number } | null = null;
+  /** After a term, the other machines get the first chance. */
+  #abstainsUntil = Number.NEGATIVE_INFINITY;
+  /** Null while it stands by. */
+  term: Term | null = null;
+  /** Resolves after `stop`, or with the command's status if this supervisor is alone. Rejects if it cannot go on. */
+  readonly ended: Promise<number | null>;
+
+  constructor(ports: SupervisorPorts) {
+    const onBroken = (cause: unknown): void => {
+      this.#failure ??= { cause };
+      this.stop();
+    };
+    this.#ports = ports;
+    this.#watch = new OwnerWatch(ports, () => this.term?.signal.aborted === false, onBroken);
+    this.ended = this.#run().finally(this.#watch.stop);
+  }
+
+  /** For the question of another supervisor. */
+  answer(): Uint8Array {
+    return this.#watch.answer();
+  }
+
+  stop(): void {
+    this.#stopping.abort();
+    this.term?.leave();
+  }
+
+  async #run(): Promise<number | null> {
+    const { clock, peers, settings, runId } = this.#ports;
+    const { signal } = this.#stopping;
+    for (; !signal.aborted; await sleep(clock, ASK_MS, signal)) {
+      const vacancy = peers.isWitness ? null : await this.#findVacancy();
+      if (vacancy === null || signal.aborted) continue;
+      this.#claims += 1;
+      this.term = new Term(this.#ports, vacancy.last, `${runId}-${this.#claims}`);
+      const { hasOwned, status, mountFailure } = await this.term.ended;
+      this.term = null;
+      if (settings.isLone && mountFailure !== null) throw mountFailure.cause;
+      if (settings.isLone && status !== null) return status;
+      if (hasOwned) this.#abstainsUntil = clock.now() + settings.failoverTimeoutMs;
+    }
+    if (this.#failure !== null) throw this.#failure.cause;
+    return null;
+  }
+
+  async #findVacancy(): Promise<{ readonly last: Tenure | null } | null> {
+    try {
+      if (!this.#mayTakeOver(await this.#read()) || !(await this.#ports.peers.catchUp())) return null;
+      const last = await this.#read();
+      return this.#mayTakeOver(last) ? { last } : null;
+    } catch (error) {
+      if (isPassing(error)) return null;
+      throw error;
+    }
+  }
+
+  async #read(): Promise<Tenure | null> {
+    const tenure = await readTenure(this.#ports.connection);
+    const before = this.#seen?.tenure;
+    const isNewEpoch = tenure?.epoch !== before?.epoch;
+    if (isNewEpoch) this.#watch.noteOwner();
+    if (this.#seen === null || isNewEpoch || tenure?.successor !== before?.successor)
+      this.#seen = { tenure, since: this.#ports.clock.now() };
+    return tenure;
+  }
+
+  /** `last` has just been read. */
+  #mayTakeOver(last: Tenure | null): boolean {
+    const { clock, peers, settings } = this.#ports;
+    const successor = last === null ? ANYONE : last.successor;
+    if (successor === peers.self) return true;
+    if (clock.now() < this.#abstainsUntil) return false;
+    if (successor === null) return this.#watch.isOwnerLost;
+    return successor === ANYONE || clock.now() >= this.#seen!.since + settings.failoverTimeoutMs;
+  }
+}

@@ -1,0 +1,212 @@
+// One epoch of one owner, from its claim to its end:
+//   1. `#takeOver`      raises the epoch (M4), and waits until no earlier command can run (M6)
+//   2. `#runCommands`   mounts, and starts the command again whenever it ends (M8)
+//   3. `#release`       commits all changes, unmounts, and lets a successor start at once
+// At any point it may give up instead (M5), and then nothing that it has not committed reaches anybody.
+import { type CancelSignal, newCancelController, untilCanceled } from "../../base/cancel.js";
+import { inTime, sleep } from "../../base/wait.js";
+import { FileSystem } from "../files/file-system.js";
+import { commitAsOwner } from "../store/owner-commit.js";
+import { type Amendment, ANYONE, amendTenure, EpochLost, type Tenure } from "../store/tenure.js";
+import { Lease } from "./lease.js";
+import type { SupervisorPorts, Workplace } from "./ports.js";
+
+/** A successor's wait allows for clocks whose rates differ by this factor, and for the time that a kill takes. */
+const MAX_DRIFT = 1.05;
+const MARGIN_MS = 250;
+/** A command that ends sooner has failed quickly. */
+export const QUICK_MS = 10_000;
+export const FAILURES_PER_TURN = 3;
+const FIRST_PAUSE_MS = 100;
+const MAX_PAUSE_MS = 30_000;
+
+export interface Outcome {
+  /** False if the claim has failed. */
+  readonly hasOwned: boolean;
+  /** That of the last command. Null unless one has ended, and all its changes are committed. */
+  readonly status: number | null;
+  readonly mountFailure: { readonly cause: unknown } | null;
+}
+
+export class Term {
+  readonly #ports: SupervisorPorts;
+  readonly #over = newCancelController();
+  readonly #leaving = newCancelController();
+  readonly #lease: Lease;
+  readonly #epoch: number;
+  #successor = ANYONE;
+  #files: FileSystem | null = null;
+  /** It has mounted, or is about to. Resolves with null if that fails. */
+  #opening: Promise<Workplace | null> | null = null;
+  #mountFailure: Outcome["mountFailure"] = null;
+  #unmounted: Promise<void> | undefined;
+  #workplace: Workplace | null = null;
+  #status: number | null = null;
+  #isReleased = false;
+  /** Resolves when nothing of this term is left on the machine. */
+  readonly ended: Promise<Outcome>;
+
+  /** `last` is null for a new volume. */
+  constructor(ports: SupervisorPorts, last: Tenure | null, claim: string) {
+    this.#ports = ports;
+    this.#epoch = (last?.epoch ?? 0) + 1;
+    const onExtended = (): void => this.#workplace?.keepUntil(this.#lease.endsAt);
+    this.#lease = new Lease(ports, { signal: this.signal, giveUp: this.#giveUp, onExtended });
+    this.ended = this.#run(last, claim);
+  }
+
+  /** It is aborted when this supervisor no longer holds or awaits the lease. Forwarded connections end then. */
+  get signal(): CancelSignal {
+    return this.#over.signal;
+  }
+
+  /** Ends the command in order, and releases the volume. */
+  leave(successor = ANYONE): void {
+    this.#successor = successor;
+    this.#leaving.abort();
+  }
+
+  /**
+   * The gate (M3): resolves when what the command has sent until now may reach a client, because all its changes so far
+   * are committed, and no successor can have made later ones. Rejects if the term ends first.
+   */
+  async untilSafeToSend(): Promise<void> {
+    await untilCanceled(this.#files!.sync(), this.signal);
+    this.#checkOwning();
+  }
+
+  readonly #giveUp = (cause: unknown): void => {
+    if (this.signal.aborted) return;
+    this.#over.abort(cause);
+    // Standbys often try at the same time.
+    const hasLostRace = this.#files === null && cause instanceof EpochLost;
+    if (!hasLostRace) this.#ports.report({ kind: "gaveUp", cause });
+  };
+
+  async #run(last: Tenure | null, claim: string): Promise<Outcome> {
+    const work = async (): Promise<void> => {
+      if (!(await this.#takeOver(last, claim))) return;
+      if (!this.#leaving.signal.aborted) await this.#runCommands(last?.failures ?? 0);
+      await this.#release();
+    };
+    await untilCanceled(work(), this.signal).catch(this.#giveUp);
+    this.#over.abort(new Error("the volume has been released"));
+    await this.#unmount();
+    return {
+      hasOwned: this.#files !== null,
+      status: this.#isReleased ? this.#status : null,
+      mountFailure: this.#mountFailure,
+    };
+  }
+
+  /** Resolves with false if it has to leave before its wait is over, in which case it must not release. */
+  async #takeOver(last: Tenure | null, claim: string): Promise<boolean> {
+    const { settings, clock, connection, peers, disk, report } = this.#ports;
+    const { failoverTimeoutMs, sizes, rootOwner } = settings;
+    const earlierMs = last === null || last.successor !== null ? 0 : last.timeoutMs;
+    // If this owner dies while it waits, its successor has to outwait the earlier one too.
+    const timeoutMs = Math.max(earlierMs, failoverTimeoutMs);
+    const ports = { connection, clock, sizes, disk, signal: this.signal, giveUp: this.#giveUp };
+    this.#files = await FileSystem.takeOver(
+      ports,
+      { epoch: this.#epoch, claim, member: peers.self, timeoutMs },
+      rootOwner,
+    );
+    const waitMs = earlierMs === 0 ? 0 : earlierMs * MAX_DRIFT + MARGIN_MS;
+    report({ kind: "tookOver", epoch: this.#epoch, waitMs });
+    this.#lease.keep(this.#epoch).catch(this.#giveUp);
+    peers.askToLead();
+    if (waitMs > 0 && !(await this.#pause(waitMs))) return false;
+    // Until now, the earlier command may have been reading a file that has no name.
+    await this.#files.sweepLeftovers();
+    if (timeoutMs > failoverTimeoutMs) await this.#amend({ timeoutMs: failoverTimeoutMs });
+    return true;
+  }
+
+  async #runCommands(earlierFailures: number): Promise<void> {
+    const { open, settings, report } = this.#ports;
+    this.#checkOwning();
+    const opening = open(this.#files!, this.#giveUp).catch((cause: unknown) => {
+      this.#mountFailure = { cause };
+      return null;
+    });
+    this.#opening = opening;
+    const workplace = await opening;
+    this.#checkOwning();
+    if (workplace === null) return report({ kind: "mountFailed", cause: this.#mountFailure!.cause });
+    this.#workplace = workplace;
+    workplace.keepUntil(this.#lease.endsAt);
+    let failures = settings.isLone ? 0 : earlierFailures;
+    while (await this.#pause(failures === 0 ? 0 : Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures))) {
+      failures = await this.#runCommand(workplace, failures);
+      report({ kind: "ended", status: this.#status!, failures });
+      await this.#files!.sync();
+      if (settings.isLone || this.#leaving.signal.aborted) return;
+      if (failures > 0) await this.#amend({ failures });
+      if (failures > 0 && failures % FAILURES_PER_TURN === 0) return;
+    }
+  }
+
+  /** Resolves with the number of quick failures in a row afterwards. */
+  async #runCommand(workplace: Workplace, failures: number): Promise<number> {
+    const { clock, settings, report } = this.#ports;
+    this.#checkOwning();
+    const command = workplace.start();
+    report({ kind: "started" });
+    const hasEnded = newCancelController();
+    const ended = command.ended.finally(() => hasEnded.abort());
+    let isQuick = true;
+    const settle = async (): Promise<void> => {
+      await sleep(clock, QUICK_MS, hasEnded.signal);
+      if (hasEnded.signal.aborted) return;
+      isQuick = false;
+      if (failures > 0) await this.#amend({ failures: 0 });
+    };
+    const settled = settle().catch(this.#giveUp);
+    const onLeaving = (): void => {
+      command.terminate();
+      inTime(clock, settings.shutdownTimeoutMs, ended).then(() => command.kill(), this.#giveUp);
+    };
+    this.#leaving.signal.addEventListener("abort", onLeaving);
+    this.#status = await ended;
+    this.#leaving.signal.removeEventListener("abort", onLeaving);
+    await settled;
+    // If the keeper has killed it, it has not failed.
+    this.#checkOwning();
+    if (!isQuick) return 0;
+    return this.#leaving.signal.aborted ? failures : failures + 1;
+  }
+
+  async #release(): Promise<void> {
+    await this.#unmount();
+    // Other programs on this machine may have used the mount until now.
+    await this.#files!.sync();
+    await this.#amend({ successor: this.#successor });
+    this.#isReleased = true;
+    this.#ports.report({ kind: "released", successor: this.#successor });
+  }
+
+  /** The term may end while a release unmounts, so both wait for the same. */
+  #unmount(): Promise<void> {
+    this.#workplace = null;
+    this.#unmounted ??= Promise.resolve(this.#opening).then((workplace) => workplace?.end());
+    return this.#unmounted;
+  }
+
+  /** Resolves with false as soon as the owner is to leave. */
+  async #pause(ms: number): Promise<boolean> {
+    if (ms > 0) await untilCanceled(sleep(this.#ports.clock, ms, this.#leaving.signal), this.signal);
+    return !this.#leaving.signal.aborted;
+  }
+
+  #checkOwning(): void {
+    this.#lease.check();
+    if (this.signal.aborted) throw this.signal.reason;
+  }
+
+  #amend(amendment: Amendment): Promise<void> {
+    const { clock, connection } = this.#ports;
+    const ports = { clock, connection, signal: this.signal };
+    return commitAsOwner(ports, (run) => amendTenure(run, this.#epoch, amendment));
+  }
+}

@@ -1,0 +1,59 @@
+// The changes that go into one commit. A later change of the same record replaces the earlier one.
+import { CHUNK_BYTES, type Entry, type Inode } from "./records.js";
+
+/** What a row without content counts for. */
+const ROW_BYTES = 256;
+
+export class Batch {
+  /** Null deletes the inode. */
+  readonly inodes = new Map<number, Inode | null>();
+  /** By directory and name. Null deletes the entry. */
+  readonly entries = new Map<number, Map<string, Entry | null>>();
+  /** By inode and index. Each has the full size, and belongs to this batch alone. */
+  readonly chunks = new Map<number, Map<number, Uint8Array>>();
+  /** By inode: all chunks of earlier batches from this index on are deleted. */
+  readonly cuts = new Map<number, number>();
+  /** A measure of the commit's work. It is 0 only if the batch is empty. */
+  bytes = 0;
+
+  setInode(id: number, inode: Inode | null): void {
+    if (!this.inodes.has(id)) this.bytes += ROW_BYTES + (inode?.target?.length ?? 0);
+    this.inodes.set(id, inode);
+  }
+
+  setEntry(directory: number, name: string, entry: Entry | null): void {
+    const entries = mapIn(this.entries, directory);
+    if (!entries.has(name)) this.bytes += ROW_BYTES + name.length;
+    entries.set(name, entry);
+  }
+
+  /** The chunk to write into. If the batch lacks it, it starts as a copy of `before`, which may be shorter. */
+  chunkToWrite(id: number, index: number, before: Uint8Array | undefined): Uint8Array {
+    const chunks = mapIn(this.chunks, id);
+    let chunk = chunks.get(index);
+    if (chunk === undefined) {
+      chunk = new Uint8Array(CHUNK_BYTES);
+      if (before !== undefined) chunk.set(before);
+      chunks.set(index, chunk);
+      this.bytes += CHUNK_BYTES;
+    }
+    return chunk;
+  }
+
+  /** Deletes the chunks from the index `from` on. At most `rows` of them are stored. */
+  cut(id: number, from: number, rows: number): void {
+    this.cuts.set(id, Math.min(from, this.cuts.get(id) ?? from));
+    this.bytes += (1 + rows) * ROW_BYTES;
+    const chunks = this.chunks.get(id);
+    for (const index of chunks?.keys() ?? []) if (index >= from) chunks!.delete(index);
+  }
+}
+
+function mapIn<Key, Item>(maps: Map<number, Map<Key, Item>>, id: number): Map<Key, Item> {
+  let map = maps.get(id);
+  if (map === undefined) {
+    map = new Map();
+    maps.set(id, map);
+  }
+  return map;
+}

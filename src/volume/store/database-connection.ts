@@ -1,0 +1,39 @@
+// A volume's connection to a real database. It uses that as any program would.
+import type { ReplicatedDatabase, SyncDatabase } from "../../database/index.js";
+import type { Connection, Row, Run } from "./connection.js";
+
+/** A read that waits blocks the event loop, so it gives up soon, and is repeated. */
+export const READ_TIMEOUT_MS = 250;
+
+export function connectionTo(database: ReplicatedDatabase): Connection & { close(): void } {
+  // A read on the writer's connection would wait for its commit.
+  const reader = database.connectSync({ readonly: true, timeout: READ_TIMEOUT_MS });
+  const writer = database.connectSync();
+  const read = runnerOf(reader);
+  const write = runnerOf(writer);
+  const transaction = writer.transaction((work: (run: Run) => unknown) => work(write));
+  return {
+    read: async (sql, ...values) => read(sql, ...values),
+    transact: <T>(work: (run: Run) => T) => transaction.async(work) as Promise<T>,
+    close() {
+      reader.close();
+      writer.close();
+    },
+  };
+}
+
+/** A volume has a few dozen statements, so all stay prepared. */
+function runnerOf(db: SyncDatabase): Run {
+  const statements = new Map<string, ReturnType<SyncDatabase["prepare"]>>();
+  return (sql, ...values) => {
+    let statement = statements.get(sql);
+    if (statement === undefined) {
+      statement = db.prepare(sql).safeIntegers();
+      if (statement.reader) statement.raw();
+      statements.set(sql, statement);
+    }
+    if (statement.reader) return statement.all(values) as Row[];
+    statement.run(values);
+    return [];
+  };
+}

@@ -1,0 +1,109 @@
+// Bugs for the search `volume`, by the rules of docs/internals/volume.md.
+import type { Mutant } from "./mutant.js";
+
+const FILES = "src/volume/files";
+const TABLES = "src/volume/store/tables.ts";
+const TERM = "src/volume/ownership/term.ts";
+
+const ofFiles = (check: string | readonly string[], scenario = "takeovers"): Mutant["caughtBy"] => ({
+  search: "volume",
+  scenario,
+  check,
+});
+const ofOwners = (check: string | readonly string[], scenario = "supervisors"): Mutant["caughtBy"] => ({
+  search: "volume",
+  scenario,
+  check,
+});
+
+export const VOLUME_MUTANTS: readonly Mutant[] = [
+  {
+    name: "volume cut chunks",
+    what: "M1: a truncation leaves the chunks that its own batch has written before",
+    file: "src/volume/store/batch.ts",
+    find: "chunks.delete(index);",
+    replace: ";",
+    caughtBy: ofFiles(["seenState", "likeModel", "leavesNothing"]),
+  },
+  {
+    name: "volume early sync",
+    what: "M2: a sync does not wait for the commit in flight",
+    file: `${FILES}/committer.ts`,
+    find: "this.#open.batch.bytes > 0 ? this.#open : this.#inFlight",
+    replace: "this.#open.batch.bytes > 0 ? this.#open : null",
+    caughtBy: ofFiles("keepsConfirmed", "lost-commits"),
+  },
+  {
+    name: "volume no timer",
+    what: "M2: a change that nobody waits for is never committed",
+    file: `${FILES}/committer.ts`,
+    find: "const DELAY_MS = 100;",
+    replace: "const DELAY_MS = 1e9;",
+    caughtBy: ofFiles(["commitsUnasked", "leavesNothing"]),
+  },
+  {
+    name: "volume open gate",
+    what: "M3: an answer leaves before its changes are committed",
+    file: TERM,
+    find: "await untilCanceled(this.#files.sync(), this.signal);",
+    replace: "",
+    caughtBy: ofOwners("keepsConfirmed", "stuck-owners"),
+  },
+  {
+    name: "volume any epoch",
+    what: "M4: a commit of an earlier owner counts as applied",
+    file: TABLES,
+    find: "throw new EpochLost();",
+    replace: "return 0;",
+    caughtBy: ofFiles("keepsConfirmed"),
+  },
+  {
+    name: "volume skips",
+    what: "M5: a commit that was busy, or has an unknown outcome, is not repeated",
+    file: "src/volume/store/owner-commit.ts",
+    find: "return persist(clock, signal, () => connection.transact(work), mayRepeat);",
+    replace:
+      "return connection.transact(work).catch((error) => (isPassing(error) ? 0 : Promise.reject(error)));",
+    caughtBy: ofFiles(["keepsConfirmed", "likeModel"], "lost-commits"),
+  },
+  {
+    name: "volume no wait",
+    what: "M6: a successor starts at once",
+    file: TERM,
+    find: "earlierMs * MAX_DRIFT + MARGIN_MS",
+    replace: "0",
+    caughtBy: ofOwners("oneCommand", "stuck-owners"),
+  },
+  {
+    name: "volume own timeout",
+    what: "M6: a successor waits for its own timeout, and not for that of its predecessor",
+    file: TERM,
+    find: "? 0 : last.timeoutMs",
+    replace: "? 0 : failoverTimeoutMs",
+    caughtBy: ofOwners("oneCommand", "stuck-owners"),
+  },
+  {
+    name: "volume no majority",
+    what: "M7: a standby takes over as soon as it misses the owner itself",
+    file: "src/volume/ownership/owner-watch.ts",
+    find: " && 2 * missing.length > voters.length",
+    replace: "",
+    caughtBy: ofOwners("leavesAlone", "bad-link"),
+  },
+  {
+    name: "volume no turns",
+    what: "M8: an owner keeps a command that fails again and again",
+    file: TERM,
+    find: "failures % FAILURES_PER_TURN === 0",
+    replace: "false",
+    caughtBy: ofOwners("takesTurns", "broken-release"),
+  },
+  {
+    name: "volume stale bytes",
+    what: "M10: a file that grows again shows the chunks that are yet to be deleted",
+    file: `${FILES}/view.ts`,
+    find: "(staleFrom ?? MAX_CHUNKS)",
+    replace: "MAX_CHUNKS",
+    caughtBy: ofFiles(["likeModel", "seenState"]),
+  },
+];

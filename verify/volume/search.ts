@@ -1,0 +1,31 @@
+// The search `volume`: a program works on the files of a volume, while the machines of its database suffer all their
+// faults. In some runs supervisors choose the owner, and in the others the machines take the volume at any moment.
+import type { Search } from "../search/search.js";
+import { VOLUME_SITUATIONS } from "./situations.js";
+import { Stage } from "./stage.js";
+import { SupervisedRun } from "./supervised-run.js";
+import { TakeoverRun } from "./takeovers.js";
+
+export const search: Search = {
+  situations: VOLUME_SITUATIONS,
+  scenarios: {
+    takeovers: { isSupervised: false },
+    supervisors: { isSupervised: true },
+    "lost-commits": { isSupervised: false, fault: "loseCommit" },
+    "stuck-owners": { isSupervised: true, aimsAtOwner: true, ownerFault: ["stall", "cut", "killTwice"] },
+    "bad-link": { isSupervised: true, lastTrial: "badLink", failoverTimeoutMs: 5000 },
+    "broken-release": { isSupervised: true, lastTrial: "release" },
+  },
+  fullCampaign: 100,
+  async run(seed) {
+    const stage = new Stage(seed);
+    const { world, faults, survival, dice } = stage;
+    const run = dice.decide("isSupervised", 0.5) ? new SupervisedRun(stage) : new TakeoverRun(stage);
+    await world.run(
+      () => run.all(),
+      () => faults.whileForming(),
+    );
+    survival.check();
+    return { failure: null, reached: stage.reached };
+  },
+};

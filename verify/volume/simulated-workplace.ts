@@ -1,0 +1,144 @@
+// The mount, the keeper and the command of one term. The command and its keeper are processes of their own, so they go
+// on while the supervisor is paused. The command answers clients through the gate, and never syncs.
+import assert from "node:assert/strict";
+import type { Command, Workplace } from "../../src/volume/ownership/ports.js";
+import type { Term } from "../../src/volume/ownership/term.js";
+import { trace } from "../search/current-run.js";
+import type { Host } from "./machines.js";
+import type { Program } from "./program.js";
+import type { Stage } from "./stage.js";
+
+/** A keeper needs up to this long for a kill. */
+const KILL_MS = 100;
+/** It rests after so many, because a run may take minutes. */
+const MAX_ACTIONS = 60;
+const KILLED = 137;
+
+/** What all machines' commands have in common. */
+export interface Commands {
+  /** The workplace whose command runs. */
+  running: SimulatedWorkplace | null;
+  /** The workplace whose command has started last. */
+  latest: SimulatedWorkplace | null;
+  /** The release is broken, so each command ends at once. */
+  isBroken: boolean;
+  readonly starts: { readonly at: number; readonly machine: number }[];
+}
+
+export class SimulatedWorkplace implements Workplace {
+  readonly #stage: Stage;
+  readonly #commands: Commands;
+  readonly #term: Term;
+  readonly host: Host;
+  readonly program: Program;
+  /** In true time. */
+  #leaseEnd = 0;
+  #endCommand: ((status: number) => void) | null = null;
+  /** Settles when the command has no call open. */
+  #acting: Promise<unknown> = Promise.resolve();
+  #isEnded = false;
+  isReleased = false;
+
+  constructor(stage: Stage, commands: Commands, host: Host, term: Term, program: Program) {
+    this.#stage = stage;
+    this.#commands = commands;
+    this.#term = term;
+    this.host = host;
+    this.program = program;
+    void host.life.ended.then(() => this.#killSoon());
+  }
+
+  keepUntil(leaseEnd: number): void {
+    const { time } = this.#stage.world;
+    const ms = leaseEnd - this.host.thread.now();
+    this.#leaseEnd = time.now() + ms;
+    time.after(ms + this.#stage.dice.below(KILL_MS), () => {
+      if (time.now() < this.#leaseEnd || this.#endCommand === null) return;
+      this.#stage.reach("a keeper kills the command of a stuck supervisor");
+      this.#endCommand(KILLED);
+    });
+  }
+
+  start(): Command {
+    const { world, dice } = this.#stage;
+    const commands = this.#commands;
+    const machine = this.host.life.id;
+    trace?.(`${world.time.now().toFixed(0)}: the command starts on machine ${machine}`);
+    if (commands.running !== null)
+      world.fail(
+        new Error(
+          `oneCommand: it starts on machine ${machine}, and still runs on ${commands.running.host.life.id}`,
+        ),
+      );
+    commands.running = this;
+    commands.latest = this;
+    commands.starts.push({ at: world.time.now(), machine });
+    let isRunning = true;
+    const exited = new Promise<number>((resolve) => {
+      this.#endCommand = (status) => {
+        isRunning = false;
+        commands.running = null;
+        this.#endCommand = null;
+        resolve(status);
+      };
+    });
+    const end = (status: number): void => void (isRunning && this.#endCommand!(status));
+    this.#work(() => isRunning).catch((error: Error) => isRunning && !this.#isOver && world.fail(error));
+    if (commands.isBroken) world.time.after(5, () => end(1));
+    const ignoresSignal = dice.chance(0.3);
+    return {
+      ended: exited.then((status) => this.#acting.then(() => this.host.inThread(status))),
+      terminate: () => void (ignoresSignal || world.time.after(dice.below(300), () => end(0))),
+      kill: () => end(KILLED),
+    };
+  }
+
+  /** The command fails. */
+  crash(): void {
+    this.#endCommand?.(1);
+  }
+
+  async end(): Promise<void> {
+    if (this.#isEnded) this.#stage.world.fail(new Error("unmountsOnce: a mount is ended twice"));
+    this.#isEnded = true;
+    await this.#killSoon();
+    await this.host.inThread(null);
+  }
+
+  get #isOver(): boolean {
+    return this.#term.signal.aborted || !this.host.life.process.isAlive || !this.host.life.replica.isOpen;
+  }
+
+  async #killSoon(): Promise<void> {
+    await this.#stage.world.sleep(this.#stage.dice.below(KILL_MS));
+    this.#endCommand?.(KILLED);
+  }
+
+  async #work(isRunning: () => boolean): Promise<void> {
+    const { world } = this.#stage;
+    const dice = this.#stage.dice.fork("command");
+    for (let i = 0; isRunning() && !this.#isOver; i += 1) {
+      if (i < MAX_ACTIONS || dice.chance(0.1)) {
+        const acted = this.program.act();
+        this.#acting = Promise.allSettled([acted]);
+        await acted;
+      }
+      if (dice.chance(0.4)) this.#answerClient();
+      await world.sleep(i < MAX_ACTIONS ? dice.pick([0.5, 5, 150]) : 300);
+    }
+  }
+
+  #answerClient(): void {
+    const { program, host } = this;
+    const state = program.history.length - 1;
+    const onSent = (): void => {
+      program.synced = Math.max(program.synced, state);
+      const isStale = this.#commands.latest !== this && !this.isReleased;
+      assert.ok(!isStale, "noStaleAnswer: a client gets an answer of a command that has been replaced");
+    };
+    const onHeldBack = (): void => this.#stage.reach("the gate holds back an answer for good");
+    host.thread
+      .call(() => this.#term.untilSafeToSend().then(onSent, onHeldBack))
+      .catch((error: Error) => error instanceof assert.AssertionError && this.#stage.world.fail(error));
+  }
+}

@@ -1,0 +1,49 @@
+// What both kinds of run of the search `volume` share: the database's cluster, its faults, and the checks of survival.
+import type { VolumeSizes } from "../../src/volume/files/sizes.js";
+import { Faults } from "../database/faults.js";
+import { tinySizes } from "../database/tiny-sizes.js";
+import { DatabaseCluster } from "../database/world/cluster.js";
+import { type Dice, streamOf } from "../dice.js";
+import { type Host, launch } from "./machines.js";
+import type { Reach } from "./situations.js";
+import { Survival } from "./survival.js";
+
+export const ROOMY_BYTES = 1 << 30;
+
+export class Stage {
+  readonly reached = new Set<string>();
+  readonly reach: Reach = (situation) => void this.reached.add(situation);
+  readonly dice: Dice;
+  readonly world: DatabaseCluster;
+  readonly faults: Faults;
+  readonly sizes: VolumeSizes;
+  readonly survival: Survival;
+  /** The latest life of each machine. */
+  readonly hosts = new Map<number, Host>();
+  onLaunch = (_host: Host): void => {};
+
+  constructor(seed: number) {
+    const dice = streamOf(seed, "workload");
+    this.dice = dice;
+    this.sizes = {
+      batchBytes: dice.pick([2000, 10_000, 50_000]),
+      stepChunks: dice.pick([1, 2, 5]),
+      reservedBytes: 1000,
+    };
+    this.world = new DatabaseCluster({
+      dice: streamOf(seed, "cluster"),
+      hasWitness: dice.decide("hasWitness", 0.25),
+      sizes: tinySizes(dice.fork("sizes")),
+      backups: undefined,
+      launch: (process) => {
+        const host = launch(this.world, process, dice.fork(`threads ${process.id}`));
+        this.hosts.set(process.id, host);
+        this.onLaunch(host);
+        return host.life;
+      },
+    });
+    // The database's own search has to reach the situations of its faults.
+    this.faults = new Faults(this.world, dice.fork("faults"), () => {});
+    this.survival = new Survival(dice.fork("programs"), this.reach);
+  }
+}

@@ -1,0 +1,305 @@
+// A run in which the shipped supervisors choose the owner. Their operator has given the machines different timeouts.
+// After the faults, a calm cluster must leave its owner alone (M7), replace a dead one in time, and outlive a release
+// whose command fails at once (M8).
+import assert from "node:assert/strict";
+import { isBusy, nullIfBusy } from "../../src/library/replica/calls/errors.js";
+import { answer } from "../../src/volume/fuse/answers.js";
+import { LeaseExpired } from "../../src/volume/ownership/lease.js";
+import type { OwnerEvent, Peers, SupervisorPorts } from "../../src/volume/ownership/ports.js";
+import { Supervisor } from "../../src/volume/ownership/supervisor.js";
+import { FAILURES_PER_TURN, QUICK_MS } from "../../src/volume/ownership/term.js";
+import { EpochLost } from "../../src/volume/store/tenure.js";
+import { untilMended } from "../database/machine-checks.js";
+import { injects, trace } from "../search/current-run.js";
+import { cutOff } from "../world/faults.js";
+import { Kernel } from "./kernel.js";
+import type { Host } from "./machines.js";
+import { type Commands, SimulatedWorkplace } from "./simulated-workplace.js";
+import { ROOMY_BYTES, type Stage } from "./stage.js";
+import { describeMount } from "./survival.js";
+
+const FAULTS = 5;
+const SHORT_TIMEOUT_MS = 1500;
+const USUAL_TIMEOUT_MS = 5000;
+const SHUTDOWN_TIMEOUT_MS = 500;
+/** After the owner's death, with an election. */
+const FAILOVER_MS = 8000;
+/** One that no part of the database uses. */
+const TOPIC = 200;
+const CANNOT_MOUNT = new Error("the mount has failed");
+
+export class SupervisedRun {
+  readonly #stage: Stage;
+  readonly #commands: Commands = { running: null, latest: null, isBroken: false, starts: [] };
+  readonly #supervisors = new Map<Host, Supervisor>();
+  readonly #timeouts = new Map<Host, number>();
+  #runs = 0;
+  #mayFailMounts = false;
+  /** The latest epoch whose owner has begun to mount. */
+  #mountedEpoch = 0;
+
+  constructor(stage: Stage) {
+    this.#stage = stage;
+    stage.onLaunch = (host) => {
+      const { process, replica } = host.life;
+      const onFailure = (error: Error): void => {
+        if (process.isAlive && replica.isOpen)
+          stage.world.fail(new Error(`outlives: a supervisor stops for ${error}`, { cause: error }));
+      };
+      // The cluster judges a replica that does not start.
+      const isReady = replica.ready().then(
+        () => true,
+        () => false,
+      );
+      isReady
+        .then(host.inThread)
+        .then((is) => is && this.#supervise(host))
+        .catch(onFailure);
+    };
+  }
+
+  async all(): Promise<void> {
+    const { world, dice, faults } = this.#stage;
+    await this.#untilRunning(20_000, "starts: no command runs on a new cluster");
+    this.#mayFailMounts = true;
+    for (let i = 0; i < FAULTS; i += 1) {
+      await world.sleep(dice.pick([0, 500, 3000, 8000]));
+      await (dice.decide("aimsAtOwner", 0.6) ? this.#hitOwner() : faults.some());
+    }
+    this.#mayFailMounts = false;
+    await untilMended(world, () => {});
+    await this.#untilRunning(45_000, "starts: no command runs long after the last fault");
+    await world.sleep(2000);
+    const trials = {
+      badLink: () => this.#leavesAlone(),
+      death: () => this.#failsOver(),
+      release: () => this.#outlivesRelease(),
+    };
+    await this.#untilRunning(20_000, "starts: the command does not keep running");
+    await trials[dice.choose("lastTrial", ["badLink", "death", "release"])]();
+  }
+
+  async #untilRunning(maxMs: number, otherwise: string): Promise<SimulatedWorkplace> {
+    const { world } = this.#stage;
+    const deadline = world.time.now() + maxMs;
+    while (this.#commands.running === null) {
+      assert.ok(world.time.now() < deadline, otherwise);
+      await world.sleep(50);
+    }
+    return this.#commands.running;
+  }
+
+  /** The one that holds or awaits the lease. */
+  get #owner(): Host | undefined {
+    const { hosts, world } = this.#stage;
+    const alive = world.ids.map((id) => hosts.get(id)!).filter(({ life }) => life.process.isAlive);
+    return alive.find((host) => this.#supervisors.get(host)?.term?.signal.aborted === false);
+  }
+
+  async #hitOwner(): Promise<void> {
+    const { world, dice } = this.#stage;
+    const host = this.#owner;
+    const fault = dice.choose("ownerFault", [
+      "stall",
+      "cut",
+      "kill",
+      "killTwice",
+      "crash",
+      "switchover",
+      "stop",
+    ]);
+    if (host === undefined || !injects(`${fault}, aimed at the owner on machine ${host.life.id}`)) return;
+    const supervisor = this.#supervisors.get(host)!;
+    const ms = dice.pick([1500, 4000, 9000]);
+    const restart = async ({ life: { id } }: Host): Promise<void> => {
+      world.kill(id);
+      await world.sleep(dice.pick([100, 3000]));
+      world.start(id);
+    };
+    const stall = (): Promise<void> => host.thread.block().then((unblock) => world.sleep(ms).then(unblock));
+    const faults = {
+      stall,
+      cut: () => cutOff(world.site, [world.machine(host.life.id)], ms),
+      kill: () => restart(host),
+      // The successor dies while it waits, and the first command may still run.
+      killTwice: async () => {
+        const stalled = host.thread.block().then((unblock) => world.sleep(9000).then(unblock));
+        await world.sleep(2000);
+        const [next] =
+          [...this.#supervisors].findLast(
+            ([other, { term }]) => other !== host && other.life.process.isAlive && term !== null,
+          ) ?? [];
+        await Promise.all([stalled, next && restart(next)]);
+      },
+      crash: async () => this.#commands.running?.crash(),
+      switchover: async () => supervisor.term!.leave(world.life(dice.pick(world.holders)).replica.options.id),
+      async stop() {
+        supervisor.stop();
+        await supervisor.ended;
+        await restart(host);
+      },
+    };
+    await faults[fault]();
+  }
+
+  async #leavesAlone(): Promise<void> {
+    const { world, dice, reach } = this.#stage;
+    const { running, starts } = this.#commands;
+    if (this.#timeouts.get(running!.host) !== USUAL_TIMEOUT_MS) return;
+    const before = starts.length;
+    const own = running!.host.life;
+    const other = world.life(dice.pick(world.holders.filter((id) => id !== own.id)));
+    const { network } = world.site;
+    network.wire(own.replica.options.id, other.replica.options.id).blocked = true;
+    network.wire(other.replica.options.id, own.replica.options.id).blocked = true;
+    network.changed();
+    await world.sleep(2 * USUAL_TIMEOUT_MS);
+    world.heal();
+    assert.ok(
+      starts.length === before && this.#commands.running === running,
+      "leavesAlone: one bad link restarts the command",
+    );
+    reach("one bad link restarts nothing");
+  }
+
+  async #failsOver(): Promise<void> {
+    const { world, reach } = this.#stage;
+    const { running } = this.#commands;
+    // A machine that has just been the owner would not try yet.
+    await world.sleep(USUAL_TIMEOUT_MS);
+    world.crash(running!.host.life.id);
+    await world.sleep(200);
+    await this.#untilRunning(
+      FAILOVER_MS + 2000,
+      "failsOver: no command runs ten seconds after the owner's death",
+    );
+    reach("a dead owner is replaced in time");
+  }
+
+  async #outlivesRelease(): Promise<void> {
+    const { world, reach } = this.#stage;
+    const commands = this.#commands;
+    await world.sleep(QUICK_MS);
+    commands.starts.length = 0;
+    commands.isBroken = true;
+    commands.running!.crash();
+    await world.sleep(10_000);
+    const machines = commands.starts.map(({ machine }) => machine);
+    assert.notEqual(
+      machines[FAILURES_PER_TURN] ?? machines[0],
+      machines[0],
+      `takesTurns: the command has started on ${machines}`,
+    );
+    assert.ok(
+      machines.length < 10,
+      `pausesGrow: the command has started ${machines.length} times in ten seconds`,
+    );
+    commands.isBroken = false;
+    await this.#untilRunning(30_000, "starts: a mended release does not run");
+    reach("a broken release goes round the machines");
+  }
+
+  #supervise(host: Host): Promise<unknown> {
+    const { dice, sizes } = this.#stage;
+    const { replica } = host.life;
+    const failoverTimeoutMs = dice.choose("failoverTimeoutMs", [
+      SHORT_TIMEOUT_MS,
+      USUAL_TIMEOUT_MS,
+      USUAL_TIMEOUT_MS,
+    ]);
+    let epoch = 0;
+    let workplace: SimulatedWorkplace | null = null;
+    this.#runs += 1;
+    const ports: SupervisorPorts = {
+      settings: {
+        failoverTimeoutMs,
+        shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
+        isLone: false,
+        rootOwner: { uid: 0, gid: 0 },
+        sizes,
+      },
+      clock: host.thread,
+      connection: host.connect(),
+      peers: peersOf(host),
+      runId: `run ${this.#runs}`,
+      disk: () => ({ totalBytes: ROOMY_BYTES, freeBytes: ROOMY_BYTES }),
+      open: async (files) => {
+        const term = supervisor.term!;
+        if (this.#mayFailMounts && dice.chance(0.2)) throw CANNOT_MOUNT;
+        const kernel = new Kernel((request) => host.thread.call(() => answer(files, request)));
+        this.#mountedEpoch = Math.max(this.#mountedEpoch, epoch);
+        const found = await describeMount(kernel);
+        if (this.#mountedEpoch > epoch) throw new Error("a later owner has mounted meanwhile");
+        workplace = new SimulatedWorkplace(
+          this.#stage,
+          this.#commands,
+          host,
+          term,
+          this.#successorOn(kernel, found),
+        );
+        return workplace;
+      },
+      report: (event) => {
+        if (event.kind === "tookOver") epoch = event.epoch;
+        if ("cause" in event && this.#mountedEpoch <= epoch) this.#checkCause(host, event.cause);
+        this.#note(host, event, workplace);
+        if (event.kind === "released" || event.kind === "gaveUp") workplace = null;
+      },
+    };
+    const supervisor = new Supervisor(ports);
+    this.#supervisors.set(host, supervisor);
+    this.#timeouts.set(host, failoverTimeoutMs);
+    replica.answerQuestions(() => host.inThread(null).then(() => supervisor.answer()), TOPIC);
+    return supervisor.ended;
+  }
+
+  /** A supervisor would take the error for that of a mount. */
+  #successorOn(kernel: Kernel, found: string): SimulatedWorkplace["program"] {
+    try {
+      return this.#stage.survival.successorOn(kernel, found);
+    } catch (error) {
+      this.#stage.world.fail(error as Error);
+      throw error;
+    }
+  }
+
+  #checkCause({ life }: Host, cause: unknown): void {
+    const isExplained =
+      cause === CANNOT_MOUNT ||
+      cause instanceof EpochLost ||
+      cause instanceof LeaseExpired ||
+      !life.process.isAlive ||
+      !life.replica.isOpen;
+    if (!isExplained) this.#stage.world.fail(new Error(`goesOn: an owner gives up for ${cause}`, { cause }));
+  }
+
+  #note({ life }: Host, event: OwnerEvent, workplace: SimulatedWorkplace | null): void {
+    const { world, reach } = this.#stage;
+    const cause = "cause" in event ? `: ${event.cause}` : "";
+    trace?.(`${world.time.now().toFixed(0)}: machine ${life.id}: ${JSON.stringify(event)}${cause}`);
+    if (event.kind === "tookOver" && event.waitMs > 0) reach("a successor waits for the lease to end");
+    if (event.kind === "mountFailed") reach("a mount fails");
+    if (event.kind === "gaveUp") reach("an owner gives up");
+    if (event.kind !== "released" || workplace === null) return;
+    // A release keeps everything, even what no client was told.
+    workplace.isReleased = true;
+    workplace.program.synced = workplace.program.history.length - 1;
+    reach("an owner releases the volume");
+  }
+}
+
+function peersOf({ life, inThread, catchUp }: Host): Peers {
+  const { replica, isWitness } = life;
+  const orFalse = (error: unknown): false => {
+    if (isBusy(error)) return false;
+    throw error;
+  };
+  return {
+    self: replica.options.id,
+    isWitness,
+    members: () => replica.members(),
+    ask: (member) => replica.askMember(member, TOPIC, new Uint8Array(0)).catch(nullIfBusy).then(inThread),
+    catchUp: () => catchUp().then(() => true, orFalse),
+    askToLead() {},
+  };
+}
