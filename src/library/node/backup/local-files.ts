@@ -5,6 +5,7 @@ import { createReadStream } from "node:fs";
 import { link, mkdtemp, open, readdir, rm, stat } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
+import type { PlatformSignal } from "../../../base/cancel.js";
 import { BadBackup } from "../../replica/snapshots/bad-backup.js";
 import { exists, renameFile, syncDirectory } from "../directory/file-names.js";
 import { randomHex } from "../random-hex.js";
@@ -131,7 +132,7 @@ async function replaceUnlessLater(part: string, path: string, bornBefore: number
 }
 
 /** Unlike a stream, it opens the file only if somebody reads it. */
-export async function* chunksOf(path: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
+export async function* chunksOf(path: string, signal?: PlatformSignal): AsyncGenerator<Uint8Array> {
   yield* createReadStream(path, { signal });
 }
 
