@@ -24,12 +24,18 @@ test("a change selects the bugs that are planted in its file, listed in it, or c
   assert.ok(namesOf(changed("src/paxos/roles/acceptor-rules.ts")).includes("M12"));
   assert.deepEqual(namesOf(changed("verify/mutants/step-mutants.ts")), ["steps read", "steps committed"]);
   assert.deepEqual(namesOf(changed("src/library/node/network/tcp-network.test.ts")), ["F31"]);
-  assert.deepEqual(searchesOf(changed("verify/database/faults.ts")), new Set(["pages", "database", "volume"]));
+  assert.deepEqual(
+    searchesOf(changed("verify/database/faults.ts")),
+    new Set(["pages", "database", "volume"]),
+  );
   assert.deepEqual(
     changed("verify/dice.ts"),
     MUTANTS.filter(({ caughtBy }) => "search" in caughtBy),
   );
-  assert.deepEqual(searchesOf(changed("test/support/page-cluster.ts")), new Set(["pages", "database", "volume"]));
+  assert.deepEqual(
+    searchesOf(changed("test/support/page-cluster.ts")),
+    new Set(["pages", "database", "volume"]),
+  );
   assert.deepEqual(changed("README.md"), []);
   assert.deepEqual(changed("verify/mutants/removed-mutants.ts"), []);
 });
