@@ -18,7 +18,7 @@ export const WATCH_MUTANTS: readonly Mutant[] = [
         replace: "if (isTombstone)",
       },
     ],
-    caughtBy: { search: "cluster", scenario: "compactions", check: "watchReliable" },
+    caughtBy: { search: "cluster", scenario: "compactions", check: ["watchReliable", "watchResumable"] },
   },
   {
     name: "M48 split",
