@@ -50,7 +50,7 @@ export const DATABASE: Product = {
   reader: commitReader,
 };
 
-/** Recovers the `copy` as a start would, so that an interrupted save is no damage. */
+/** Recovers the `copy` as a start would, so that an interrupted save is not reported as damage. */
 async function inspectPages(
   dataDir: string,
   copy: string,

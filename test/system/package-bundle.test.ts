@@ -116,7 +116,7 @@ test("stack traces have the same functions as without a bundle", () => {
   assert.deepEqual(frames, framesIn(MODULES));
 });
 
-test("no class is left with the name that the bundler gives to one that refers to itself", () => {
+test("classes that refer to themselves keep their names in the bundle", () => {
   for (const path of paths.filter((name) => /^dist\/program\/.*\.js$/.test(name))) {
     const renamed = readFileSync(join(installed, path), "utf8").match(/^var \w+ = class _\w+/gm);
     assert.equal(renamed, null, `${path}: ${renamed}`);

@@ -60,7 +60,7 @@ export class Owner {
     return null;
   }
 
-  /** Resolves with null if the epoch that it has read is no longer the latest. */
+  /** Resolves with null if another owner has taken over since it read the epoch. */
   async takeOver(name: string): Promise<Kernel | null> {
     const { thread: clock } = this.#host;
     const { signal } = this.#term;

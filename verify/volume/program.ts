@@ -11,7 +11,7 @@ import type { Reach } from "./situations.js";
 export const MAX_WRITE_BYTES = 3 * CHUNK_BYTES;
 const MAX_POSITION = 8 * CHUNK_BYTES;
 const MAX_PATHS = 12;
-/** Names are bytes, so one is no valid UTF-8. */
+/** Names are raw bytes, so one of these is invalid UTF-8. */
 const NAMES = ["a", "b", "c", "\xff\x01'", "n".repeat(255)];
 const LISTING_BYTES = [280, 400, 4096];
 const NO_REPLACE = 1;

@@ -89,7 +89,7 @@ export class SupervisedRun {
     return this.#commands.running;
   }
 
-  /** The one that holds or awaits the lease. */
+  /** The host whose supervisor holds the lease, or is waiting for it. */
   get #owner(): Host | undefined {
     const { hosts, world } = this.#stage;
     const alive = world.ids.map((id) => hosts.get(id)!).filter(({ life }) => life.process.isAlive);

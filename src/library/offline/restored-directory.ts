@@ -1,5 +1,5 @@
-// Creates a data directory from a backup, for a product with a store. Rule: if that is interrupted, no replica starts
-// with the directory (`assertWhole`), but the next restore can use it.
+// Creates a data directory from a backup, for a product with a store. Rule: after an interrupted restore, no replica
+// starts with the directory (`assertWhole`), but the next restore can use it.
 
 import { existsSync } from "node:fs";
 import { mkdir, readdir, rm, rmdir } from "node:fs/promises";

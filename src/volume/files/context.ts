@@ -1,5 +1,5 @@
 // What the operations of a file system share. Rules: they run one at a time, and each first reads all that it needs,
-// and then makes its changes without a pause. So one that fails has changed nothing, and no commit splits one (M1).
+// and then makes its changes without a pause. A failed operation changes nothing, and commits split none (M1).
 import type { Clock } from "../../base/clock.js";
 import { persist } from "../store/connection.js";
 import { type Epoch, Tables } from "../store/tables.js";
@@ -67,7 +67,7 @@ export class Context {
     return result;
   }
 
-  /** For one that changes something. It waits outside the line while too much is uncommitted, so reads go on. */
+  /** Runs an operation that writes. While too much is uncommitted, it waits outside the queue, so reads continue. */
   async changing<T>(operation: () => Promise<T>): Promise<T> {
     for (;;) {
       const done = await this.inLine(async () =>

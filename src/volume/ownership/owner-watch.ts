@@ -39,7 +39,7 @@ export class OwnerWatch {
     return Uint8Array.of(this.#missesOwner ? Answer.missesOwner : Answer.hasHeard);
   }
 
-  /** Also call this for a new epoch, whose owner nobody may have asked yet. */
+  /** Call this for a new epoch too, because its owner may not have been asked yet. */
   noteOwner(): void {
     this.#heardAt = this.#ports.clock.now();
   }
