@@ -12,6 +12,7 @@ const folder = resolve(process.argv[2]);
 /** All but the first are started in processes or threads of their own. */
 const PROGRAMS = [
   "src/cli/main.js",
+  "src/cli/run/keeper.js",
   "src/server/lmdb/check.js",
   "src/server/inspect/store-child.js",
   "src/server/backup/check-thread.js",

@@ -174,8 +174,21 @@ export const COMMANDS: readonly CommandEntry[] = [
     load: async () => (await import("./sql/sql-command.js")).sqlCommand(),
   },
   {
+    name: "run",
+    description: "Runs any program on a replicated directory, and on another machine when this one fails",
+    programFlags: [],
+    load: async () => (await import("./run/run-command.js")).runCommand(),
+  },
+  {
+    name: "volume",
+    description: "Imports the files of an existing program, for synod run",
+    programFlags: [],
+    load: async () => (await import("./run/volume-command.js")).volumeCommand(),
+  },
+  {
     name: "admin",
-    description: "Inspects and manages a database, objects or a state machine through its admin port",
+    description:
+      "Inspects and manages a database, a volume, objects or a state machine through its admin port",
     programFlags: [],
     load: async () => (await import("./admin/admin-command.js")).adminCommand(),
   },

@@ -7,7 +7,9 @@ const given = process.argv.slice(2);
 const args =
   process.platform === "linux" ? exactArguments(given, () => readFileSync("/proc/self/cmdline")) : given;
 const isSql = args[0] === "sql";
-const isServer = isSql ? args.includes("serve") : ["serve", "dev", "playground"].includes(args[0] ?? "");
+const isServer = isSql
+  ? args.includes("serve")
+  : ["serve", "run", "dev", "playground"].includes(args[0] ?? "");
 
 // If the reader of a pipe closes it early (`synod get --prefix a | head -1`), a client command has nothing left to do.
 // A server continues, and the shell for SQL must end its transaction and say that its script has stopped.

@@ -8,6 +8,7 @@ import { CLIENT_SETTINGS, strayVariables } from "./variables.js";
 
 const BY_PRODUCT = `
 Where to start:
+  a program that exists        run, volume, admin and snapshot
   the database                 sql, admin and snapshot
   objects and state machines   admin and snapshot
   the etcd server              serve or dev, and the client commands such as put and get, which take the options above
@@ -17,7 +18,7 @@ The manual begins at docs/README.md in the Synod package.`;
 export async function buildProgram(args: readonly string[]): Promise<Command> {
   const program = new Command("synod")
     .description(
-      "Multi-Paxos for TypeScript: a replicated SQLite database, an etcd-compatible server, replicated objects, and a library for your own state machine",
+      "Multi-Paxos for TypeScript: failover for any program, a replicated SQLite database, an etcd-compatible server, replicated objects, and a library for your own state machine",
     )
     .usage("<command> [options]")
     // The flags and arguments of other commands are not known without loading them.
@@ -34,7 +35,7 @@ export async function buildProgram(args: readonly string[]): Promise<Command> {
   quieten(program);
   program.hook("preAction", async (_, command) => {
     // The SQL shell and `admin` are often used where a server's variables are set, and read none of the client's.
-    if (!/^synod (?:serve|sql|admin)\b/.test(pathOf(command))) warnOfMisspelledVariables();
+    if (!/^synod (?:serve|sql|run|volume|admin)\b/.test(pathOf(command))) warnOfMisspelledVariables();
     refuseOtherFlags(program, programFlagsOf(command));
     await applyClientFlags(program);
   });

@@ -20,6 +20,7 @@ import { checkReplicaOptions, OPTIONS, type SplitOptions, splitOptions } from ".
 import { ProgramSide } from "./program/program-side.js";
 import { RemoteReplica, type ReplicaHost } from "./program/remote-replica.js";
 import { startInThread } from "./program/replica-thread.js";
+import { type SupervisorCalls, supervisorCallsOf } from "./program/supervisor-calls.js";
 import { syncAccessOf } from "./program/sync/node-sync.js";
 import { NODE_HOST } from "./tasks/node-host.js";
 import { slowLogOf } from "./tasks/observations.js";
@@ -64,6 +65,8 @@ export interface ServedDatabase extends ReplicatedDatabase {
   /** For the admin routes on the server's own ports. */
   administered(): Promise<Administered>;
   setAlarm(alarm: string, isRaised: boolean): void;
+  /** As `PRAGMA application_id`, but it asks no other replica. */
+  applicationId(): Promise<number>;
 }
 
 /** For `synod sql serve`, whose event loop has no other work. */
@@ -76,7 +79,15 @@ export function openServedDatabase(options: DatabaseOptions): ServedDatabase {
   return Object.assign(database, {
     administered: () => host.administered,
     setAlarm: (alarm: string, isRaised: boolean) => replica.port.tell("setAlarm", alarm, isRaised),
+    applicationId: () => replica.port.ask("applicationId"),
   });
+}
+
+/** For `synod run`, whose synchronous reads need the replica in another thread. */
+export function openSupervisedDatabase(options: DatabaseOptions): ReplicatedDatabase & SupervisorCalls {
+  const split = splitOptions(withAbsolutePaths(options, IN_MEMORY));
+  const { database, replica } = start(split, startInThread);
+  return Object.assign(database, supervisorCallsOf(replica));
 }
 
 interface LocalHost extends ReplicaHost {

@@ -3,6 +3,7 @@ import type { Activity, MemberOverview, Overview } from "../library/admin/facts.
 import {
   alarmTexts,
   backupText,
+  commandTexts,
   healthText,
   lagText,
   lockText,
@@ -74,7 +75,8 @@ function Cluster({ overview }: { readonly overview: Overview }) {
       <section class={`health ${leader === 0 ? "failing" : isAtRisk ? "at-risk" : ""}`}>
         <h2>{healthText(overview)}</h2>
         <p>
-          {backupText(overview)} {alarms.length === 0 && noAlarmsText(overview)}
+          {[...commandTexts(overview), backupText(overview)].join(" ")}{" "}
+          {alarms.length === 0 && noAlarmsText(overview)}
         </p>
         {alarms.map((alarm) => (
           <p class="alarm" key={alarm}>

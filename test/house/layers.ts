@@ -31,10 +31,12 @@ const IN_ANY_COMMAND =
 export const LAYOUT: Layout = {
   imports: {
     "src/cli": inSource(
-      "server objects database sqlite/products.ts sqlite/shared sql client library playground transport base",
+      "volume server objects database sqlite/products.ts sqlite/shared sql client library playground transport base",
     ),
     "src/status-page": inSource("library/admin playground/page"),
-    "src/volume": inSource("database/index.ts base"),
+    "src/volume": inSource(
+      "database/index.ts database/program/supervisor-calls.ts library/for-products transport/tls/peer-tls.ts base",
+    ),
     "src/server": inSource("library/for-products transport paxos base"),
     "src/testing": inSource("objects library playground paxos runtime base"),
     "src/objects": inSource("sqlite/shared library/for-products paxos runtime base"),
@@ -55,7 +57,8 @@ export const LAYOUT: Layout = {
     "src/base": [],
     // The commands of one product import nothing of another.
     "src/cli/etcd": inSource(`server client cli/playground playground ${IN_ANY_COMMAND}`),
-    "src/cli/sql": inSource(`database sql ${IN_ANY_COMMAND}`),
+    "src/cli/run": inSource(`volume database cli/sql ${IN_ANY_COMMAND}`),
+    "src/cli/sql": inSource(`volume/store/schema.ts database sql ${IN_ANY_COMMAND}`),
     "src/cli/stored": inSource("server/wording.ts cli/failures.ts library base"),
     "src/cli/daemon": inSource("cli/variables.ts cli/format cli/failures.ts library transport/tls base"),
     "src/cli/format": inSource("cli/failures.ts library base"),
@@ -76,10 +79,10 @@ export const LAYOUT: Layout = {
       "cli status-page volume server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
     ),
     "src/cli": words(
-      "snapshot copy-back offline admin etcd sql playground stored daemon variables.ts format failures.ts",
+      "snapshot copy-back offline admin run etcd sql playground stored daemon variables.ts format failures.ts",
     ),
     "src/cli/etcd": words("dev migrate serve client print"),
-    "src/volume": words("ownership mount fuse files store"),
+    "src/volume": words("forward ownership copy fuse files store"),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words(
@@ -130,7 +133,7 @@ export const LAYOUT: Layout = {
     "pino-pretty": "src/cli",
     "string-width": "src/cli",
     yaml: "src/cli",
-    "prom-client": ["src/cli/daemon", "src/server/etcd"],
+    "prom-client": ["src/cli/daemon", "src/cli/run", "src/server/etcd"],
     "drizzle-orm": "src/drizzle",
     lmdb: "src/server",
     bcryptjs: "src/server/etcd/auth",

@@ -1,19 +1,19 @@
 // The database of a volume on each simulated machine, with the connection that the volume gets there.
 import { SharedState } from "../../src/database/border/shared-state.js";
 import { programSideOf } from "../../src/database/border-for-tests.js";
+import { supervisorCallsOf } from "../../src/database/program/supervisor-calls.js";
 import { SimulatedThreads } from "../../src/database/replica/workers/threads-for-tests.js";
 import { drive, rowsOf, runAsync, SimulatedSync, withoutWaiting } from "../../src/database/sync-for-tests.js";
 import { plainQuery } from "../../src/database/tasks/runner.js";
+import type { PeerDatabase } from "../../src/volume/ownership/peers.js";
 import type { Connection } from "../../src/volume/store/connection.js";
-import { READ_TIMEOUT_MS } from "../../src/volume/store/database-connection.js";
+import { MAX_AGE_MS, READ_TIMEOUT_MS } from "../../src/volume/store/database-connection.js";
 import { ProgramThread } from "../database/sql/program-thread.js";
 import type { DatabaseCluster } from "../database/world/cluster.js";
 import type { DatabaseLife, NewProcess } from "../database/world/machine.js";
 import type { Dice } from "../dice.js";
 
 const TIMEOUTS = { busyTimeoutMs: 5000, idleTransactionMs: 5000, statementTimeoutMs: 30_000 };
-/** An owner is the only writer, so its reads need no round trip. */
-const MAX_AGE_MS = 1000;
 
 /** One life of a process. */
 export interface Host {
@@ -21,7 +21,7 @@ export interface Host {
   readonly thread: ProgramThread;
   /** As `connectionTo` does for a real database. */
   connect(): Connection;
-  catchUp(): Promise<void>;
+  readonly database: PeerDatabase & { ready(): Promise<void> };
   /** Resolves with `value` when the program's thread next runs, and never if its process has ended. */
   inThread<T>(value: T): Promise<T>;
 }
@@ -63,7 +63,13 @@ export function launch(world: DatabaseCluster, process: NewProcess, dice: Dice):
     life,
     thread,
     connect: () => connectionOn(thread, sync),
-    catchUp: () => thread.call(() => program.catchUp()),
+    database: {
+      ...supervisorCallsOf(program.replica),
+      ready: () => program.replica.remote.ready(),
+      status: () => program.replica.status(),
+      members: () => program.replica.remote.readings.members,
+      catchUp: () => program.catchUp(),
+    },
     inThread: (value) => new Promise((resolve) => thread.run(() => resolve(value))),
   };
 }

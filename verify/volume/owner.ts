@@ -80,7 +80,7 @@ export class Owner {
     const after = (await persist(clock, signal, () => readTenure(connection)))?.epoch ?? 0;
     const tables = new Tables((sql) => persist(clock, signal, () => connection.read(sql)));
     if (after > 0 && (await tables.garbage()).length > 0) this.#reach("a takeover finds garbage");
-    const claim = { epoch: after + 1, claim: name, member: this.#host.life.id, timeoutMs: 0 };
+    const claim = { epoch: after + 1, claim: name, member: this.#host.life.id, relayPort: 0, timeoutMs: 0 };
     try {
       const files = await FileSystem.takeOver(ports, claim, { uid: 0, gid: 0 });
       await files.sweepLeftovers();
@@ -94,7 +94,7 @@ export class Owner {
   }
 
   async rowCounts(): Promise<string> {
-    const counts = ["inodes", "entries", "chunks"].map((table) => `(SELECT count(*) FROM ${table})`);
+    const counts = ["inodes", "entries", "chunks"].map((table) => `(SELECT count(*) FROM volume_${table})`);
     return String(await this.#connection.read(`SELECT ${counts.join(", ")}`));
   }
 

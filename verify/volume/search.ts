@@ -14,18 +14,30 @@ export const search: Search = {
     "lost-commits": { isSupervised: false, fault: "loseCommit" },
     "stuck-owners": { isSupervised: true, aimsAtOwner: true, ownerFault: ["stall", "cut", "killTwice"] },
     "bad-link": { isSupervised: true, lastTrial: "badLink", failoverTimeoutMs: 5000 },
+    switchover: { isSupervised: true, lastTrial: "switchover" },
+    restores: { isSupervised: true, takesBackup: true },
     "broken-release": { isSupervised: true, lastTrial: "release" },
   },
   fullCampaign: 100,
   async run(seed) {
     const stage = new Stage(seed);
-    const { world, faults, survival, dice } = stage;
-    const run = dice.decide("isSupervised", 0.5) ? new SupervisedRun(stage) : new TakeoverRun(stage);
+    const { world, faults, survival, isSupervised } = stage;
+    const run = isSupervised ? new SupervisedRun(stage) : new TakeoverRun(stage);
     await world.run(
       () => run.all(),
       () => faults.whileForming(),
     );
     survival.check();
+    if (run instanceof SupervisedRun && run.backup !== null) {
+      const restored = new Stage(seed, run.backup);
+      const next = new SupervisedRun(restored);
+      await restored.world.run(
+        () => next.afterRestore(),
+        () => restored.faults.whileForming(),
+      );
+      restored.survival.check();
+      for (const situation of restored.reached) stage.reached.add(situation);
+    }
     return { failure: null, reached: stage.reached };
   },
 };

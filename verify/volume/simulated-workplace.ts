@@ -1,9 +1,10 @@
 // The mount, the keeper and the command of one term. The command and its keeper are processes of their own, so they go
 // on while the supervisor is paused. The command answers clients through the gate, and never syncs.
-import assert from "node:assert/strict";
+import { Gate } from "../../src/volume/forward/gate.js";
 import type { Command, Workplace } from "../../src/volume/ownership/ports.js";
 import type { Term } from "../../src/volume/ownership/term.js";
 import { trace } from "../search/current-run.js";
+import type { DriftingClock } from "./drifting-clock.js";
 import type { Host } from "./machines.js";
 import type { Program } from "./program.js";
 import type { Stage } from "./stage.js";
@@ -29,6 +30,9 @@ export class SimulatedWorkplace implements Workplace {
   readonly #stage: Stage;
   readonly #commands: Commands;
   readonly #term: Term;
+  readonly #clock: DriftingClock;
+  /** The connections of clients, each with how many pieces the command has sent, and how many have arrived. */
+  readonly #clients: readonly { readonly gate: Gate; sent: number; arrived: number }[];
   readonly host: Host;
   readonly program: Program;
   /** In true time. */
@@ -39,10 +43,19 @@ export class SimulatedWorkplace implements Workplace {
   #isEnded = false;
   isReleased = false;
 
-  constructor(stage: Stage, commands: Commands, host: Host, term: Term, program: Program) {
+  constructor(
+    stage: Stage,
+    commands: Commands,
+    host: Host,
+    clock: DriftingClock,
+    term: Term,
+    program: Program,
+  ) {
     this.#stage = stage;
     this.#commands = commands;
     this.#term = term;
+    this.#clock = clock;
+    this.#clients = [1, 2].map(() => ({ gate: new Gate(term), sent: 0, arrived: 0 }));
     this.host = host;
     this.program = program;
     void host.life.ended.then(() => this.#killSoon());
@@ -50,7 +63,7 @@ export class SimulatedWorkplace implements Workplace {
 
   keepUntil(leaseEnd: number): void {
     const { time } = this.#stage.world;
-    const ms = leaseEnd - this.host.thread.now();
+    const ms = (leaseEnd - this.#clock.now()) / this.#clock.rate;
     this.#leaseEnd = time.now() + ms;
     time.after(ms + this.#stage.dice.below(KILL_MS), () => {
       if (time.now() < this.#leaseEnd || this.#endCommand === null) return;
@@ -59,7 +72,7 @@ export class SimulatedWorkplace implements Workplace {
     });
   }
 
-  start(): Command {
+  start(onStart: () => void): Command {
     const { world, dice } = this.#stage;
     const commands = this.#commands;
     const machine = this.host.life.id;
@@ -85,6 +98,7 @@ export class SimulatedWorkplace implements Workplace {
     const end = (status: number): void => void (isRunning && this.#endCommand!(status));
     this.#work(() => isRunning).catch((error: Error) => isRunning && !this.#isOver && world.fail(error));
     if (commands.isBroken) world.time.after(5, () => end(1));
+    onStart();
     const ignoresSignal = dice.chance(0.3);
     return {
       ended: exited.then((status) => this.#acting.then(() => this.host.inThread(status))),
@@ -128,17 +142,27 @@ export class SimulatedWorkplace implements Workplace {
     }
   }
 
+  /** The supervisor may read the answer much later, even after the command has ended. */
   #answerClient(): void {
     const { program, host } = this;
+    const { world, dice, reach } = this.#stage;
     const state = program.history.length - 1;
-    const onSent = (): void => {
-      program.synced = Math.max(program.synced, state);
-      const isStale = this.#commands.latest !== this && !this.isReleased;
-      assert.ok(!isStale, "noStaleAnswer: a client gets an answer of a command that has been replaced");
+    const client = dice.pick(this.#clients);
+    const read = (): void => {
+      const number = client.sent++;
+      client.gate.hold(1, () => {
+        program.synced = Math.max(program.synced, state);
+        if (number !== client.arrived++) world.fail(new Error("keepsOrder: the gate skips or swaps answers"));
+        if (this.isReleased) reach("the last answers pass the gate after a release");
+        else if (this.#commands.latest !== this)
+          world.fail(new Error("noStaleAnswer: a client gets an answer of a command that has been replaced"));
+      });
     };
-    const onHeldBack = (): void => this.#stage.reach("the gate holds back an answer for good");
-    host.thread
-      .call(() => this.#term.untilSafeToSend().then(onSent, onHeldBack))
-      .catch((error: Error) => error instanceof assert.AssertionError && this.#stage.world.fail(error));
+    world.time.after(dice.pick([0, 0, 0, 400]), () => host.thread.run(read));
+  }
+
+  /** Whether a client still waits for an answer that the supervisor has read. */
+  get holdsAnswers(): boolean {
+    return this.#clients.some(({ gate }) => gate.heldBytes > 0);
   }
 }

@@ -22,6 +22,10 @@ export const VOLUME_SITUATIONS = [
   "one bad link restarts nothing",
   "a dead owner is replaced in time",
   "a broken release goes round the machines",
+  "a switchover is refused",
+  "a switchover moves the command and the leadership",
+  "the last answers pass the gate after a release",
+  "a backup of a busy volume is restored on new machines",
 ] as const;
 
 export type Reach = (situation: (typeof VOLUME_SITUATIONS)[number]) => void;

@@ -6,14 +6,22 @@ import { DatabaseCluster } from "../database/world/cluster.js";
 import { type Dice, streamOf } from "../dice.js";
 import { type Host, launch } from "./machines.js";
 import type { Reach } from "./situations.js";
-import { Survival } from "./survival.js";
+import { type Past, Survival } from "./survival.js";
 
 export const ROOMY_BYTES = 1 << 30;
+
+export interface Backup {
+  readonly bytes: Uint8Array;
+  readonly slot: number;
+  /** It must have one of these states. */
+  readonly past: Past;
+}
 
 export class Stage {
   readonly reached = new Set<string>();
   readonly reach: Reach = (situation) => void this.reached.add(situation);
   readonly dice: Dice;
+  readonly isSupervised: boolean;
   readonly world: DatabaseCluster;
   readonly faults: Faults;
   readonly sizes: VolumeSizes;
@@ -22,17 +30,22 @@ export class Stage {
   readonly hosts = new Map<number, Host>();
   onLaunch = (_host: Host): void => {};
 
-  constructor(seed: number) {
-    const dice = streamOf(seed, "workload");
+  /** With `backup`, it is the stage after a disaster, on new machines. */
+  constructor(seed: number, backup?: Backup) {
+    const suffix = backup === undefined ? "" : " after the restore";
+    const dice = streamOf(seed, `workload${suffix}`);
     this.dice = dice;
+    this.isSupervised = backup !== undefined || dice.decide("isSupervised", 0.6);
     this.sizes = {
       batchBytes: dice.pick([2000, 10_000, 50_000]),
       stepChunks: dice.pick([1, 2, 5]),
       reservedBytes: 1000,
     };
     this.world = new DatabaseCluster({
-      dice: streamOf(seed, "cluster"),
-      hasWitness: dice.decide("hasWitness", 0.25),
+      dice: streamOf(seed, `cluster${suffix}`),
+      imported: backup,
+      // `synod run` has no witness.
+      hasWitness: !this.isSupervised && dice.decide("hasWitness", 0.25),
       sizes: tinySizes(dice.fork("sizes")),
       backups: undefined,
       launch: (process) => {
@@ -44,6 +57,6 @@ export class Stage {
     });
     // The database's own search has to reach the situations of its faults.
     this.faults = new Faults(this.world, dice.fork("faults"), () => {});
-    this.survival = new Survival(dice.fork("programs"), this.reach);
+    this.survival = new Survival(dice.fork("programs"), this.reach, backup?.past);
   }
 }

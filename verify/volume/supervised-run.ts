@@ -2,20 +2,25 @@
 // After the faults, a calm cluster must leave its owner alone (M7), replace a dead one in time, and outlive a release
 // whose command fails at once (M8).
 import assert from "node:assert/strict";
-import { isBusy, nullIfBusy } from "../../src/library/replica/calls/errors.js";
+import { concatBytes } from "../../src/base/bytes.js";
+import { withBackupStream } from "../../src/library/node/rewind/backup-stream.js";
+import { nullIfBusy } from "../../src/library/replica/calls/errors.js";
 import { answer } from "../../src/volume/fuse/answers.js";
 import { LeaseExpired } from "../../src/volume/ownership/lease.js";
-import type { OwnerEvent, Peers, SupervisorPorts } from "../../src/volume/ownership/ports.js";
+import { Peers } from "../../src/volume/ownership/peers.js";
+import type { OwnerEvent, SupervisorPorts } from "../../src/volume/ownership/ports.js";
 import { Supervisor } from "../../src/volume/ownership/supervisor.js";
+import { SwitchoverFailed, switchOver } from "../../src/volume/ownership/switchover.js";
 import { FAILURES_PER_TURN, QUICK_MS } from "../../src/volume/ownership/term.js";
 import { EpochLost } from "../../src/volume/store/tenure.js";
 import { untilMended } from "../database/machine-checks.js";
 import { injects, trace } from "../search/current-run.js";
 import { cutOff } from "../world/faults.js";
+import { DriftingClock } from "./drifting-clock.js";
 import { Kernel } from "./kernel.js";
 import type { Host } from "./machines.js";
 import { type Commands, SimulatedWorkplace } from "./simulated-workplace.js";
-import { ROOMY_BYTES, type Stage } from "./stage.js";
+import { type Backup, ROOMY_BYTES, type Stage } from "./stage.js";
 import { describeMount } from "./survival.js";
 
 const FAULTS = 5;
@@ -24,19 +29,21 @@ const USUAL_TIMEOUT_MS = 5000;
 const SHUTDOWN_TIMEOUT_MS = 500;
 /** After the owner's death, with an election. */
 const FAILOVER_MS = 8000;
-/** One that no part of the database uses. */
-const TOPIC = 200;
+/** Beside the time that the command has for ending. */
+const SWITCHOVER_MS = 1500;
+const CLOCK_RATES = [0.98, 1, 1.02];
 const CANNOT_MOUNT = new Error("the mount has failed");
 
 export class SupervisedRun {
   readonly #stage: Stage;
   readonly #commands: Commands = { running: null, latest: null, isBroken: false, starts: [] };
   readonly #supervisors = new Map<Host, Supervisor>();
-  readonly #timeouts = new Map<Host, number>();
+  readonly #ports = new Map<Host, SupervisorPorts>();
   #runs = 0;
   #mayFailMounts = false;
   /** The latest epoch whose owner has begun to mount. */
   #mountedEpoch = 0;
+  backup: Backup | null = null;
 
   constructor(stage: Stage) {
     this.#stage = stage;
@@ -47,7 +54,7 @@ export class SupervisedRun {
           stage.world.fail(new Error(`outlives: a supervisor stops for ${error}`, { cause: error }));
       };
       // The cluster judges a replica that does not start.
-      const isReady = replica.ready().then(
+      const isReady = host.database.ready().then(
         () => true,
         () => false,
       );
@@ -62,9 +69,11 @@ export class SupervisedRun {
     const { world, dice, faults } = this.#stage;
     await this.#untilRunning(20_000, "starts: no command runs on a new cluster");
     this.#mayFailMounts = true;
+    const backupRound = dice.decide("takesBackup", 0.25) ? dice.below(FAULTS) : -1;
     for (let i = 0; i < FAULTS; i += 1) {
       await world.sleep(dice.pick([0, 500, 3000, 8000]));
       await (dice.decide("aimsAtOwner", 0.6) ? this.#hitOwner() : faults.some());
+      if (i === backupRound) await this.#backUp();
     }
     this.#mayFailMounts = false;
     await untilMended(world, () => {});
@@ -74,9 +83,78 @@ export class SupervisedRun {
       badLink: () => this.#leavesAlone(),
       death: () => this.#failsOver(),
       release: () => this.#outlivesRelease(),
+      switchover: () => this.#switchesOver(),
     };
     await this.#untilRunning(20_000, "starts: the command does not keep running");
-    await trials[dice.choose("lastTrial", ["badLink", "death", "release"])]();
+    await trials[dice.choose("lastTrial", ["badLink", "death", "release", "switchover"])]();
+  }
+
+  /** The backup names an owner that has not released, and whose member may now be another machine, or none. */
+  async afterRestore(): Promise<void> {
+    await this.#untilRunning(20_000, "starts: no command runs on a restored cluster");
+    this.#stage.reach("a backup of a busy volume is restored on new machines");
+    await this.#hitOwner();
+    await this.#stage.world.sleep(200);
+    await this.#untilRunning(45_000, "starts: the command does not keep running on a restored cluster");
+  }
+
+  /** Any replica may take it while the command works. It must have all that was confirmed before it has caught up. */
+  async #backUp(): Promise<void> {
+    const { world, dice, hosts } = this.#stage;
+    await untilMended(world, () => {});
+    const workplace = await this.#untilRunning(45_000, "starts: no command runs long after a fault");
+    await world.sleep(dice.below(1000));
+    const epoch = this.#mountedEpoch;
+    const { synced } = workplace.program;
+    const { thread, database, life } = hosts.get(dice.pick(world.holders))!;
+    const saved = await thread
+      .call(() => database.catchUp())
+      .then(() => life.replica.snapshot())
+      .then(({ pieces }) =>
+        withBackupStream(pieces, "the backup", async ({ slot, state }) => {
+          const chunks: Uint8Array[] = [];
+          for await (const chunk of state) chunks.push(chunk);
+          return { slot, bytes: concatBytes(chunks) };
+        }),
+      )
+      .catch((error: unknown) => (life.process.isAlive && life.replica.isOpen ? nullIfBusy(error) : null));
+    if (saved === null || this.#mountedEpoch !== epoch || this.#commands.latest !== workplace) return;
+    const { history, unanswered } = workplace.program;
+    this.backup = { ...saved, past: { history: [...history], unanswered, synced } };
+  }
+
+  /** Resolves with false if it is refused or fails, or the machine that was asked dies. */
+  async #switchOver(via: number, to: number): Promise<boolean> {
+    const { hosts, world, reach } = this.#stage;
+    const host = hosts.get(via)!;
+    const ports = this.#ports.get(host);
+    if (ports === undefined) return false;
+    try {
+      await host.thread.call(() => switchOver(ports, world.life(to).replica.options.id));
+      return true;
+    } catch (error) {
+      if (error instanceof SwitchoverFailed) reach("a switchover is refused");
+      else if (host.life.process.isAlive && host.life.replica.isOpen) throw error;
+      return false;
+    }
+  }
+
+  async #switchesOver(): Promise<void> {
+    const { world, dice, reach } = this.#stage;
+    const { running } = this.#commands;
+    const to = dice.pick(world.holders.filter((id) => id !== running!.host.life.id));
+    // After quick failures, a start waits.
+    await world.sleep(QUICK_MS + 1000);
+    const since = world.time.now();
+    assert.ok(await this.#switchOver(dice.pick(world.ids), to), "switchesOver: it fails on a calm cluster");
+    const ms = world.time.now() - since;
+    assert.ok(ms < SHUTDOWN_TIMEOUT_MS + SWITCHOVER_MS, `switchesOver: it takes ${ms} ms`);
+    assert.equal(this.#commands.running?.host.life.id, to, "switchesOver: the command runs elsewhere");
+    for (let waitedMs = 0; world.leader !== to; waitedMs += 100) {
+      assert.ok(waitedMs < 8000, "leadsToo: the leadership does not follow the owner");
+      await world.sleep(100);
+    }
+    reach("a switchover moves the command and the leadership");
   }
 
   async #untilRunning(maxMs: number, otherwise: string): Promise<SimulatedWorkplace> {
@@ -97,7 +175,7 @@ export class SupervisedRun {
   }
 
   async #hitOwner(): Promise<void> {
-    const { world, dice } = this.#stage;
+    const { world, dice, hosts } = this.#stage;
     const host = this.#owner;
     const fault = dice.choose("ownerFault", [
       "stall",
@@ -117,6 +195,8 @@ export class SupervisedRun {
       world.start(id);
     };
     const stall = (): Promise<void> => host.thread.block().then((unblock) => world.sleep(ms).then(unblock));
+    const switchAnywhere = (): Promise<boolean> =>
+      this.#switchOver(dice.pick(world.ids), dice.pick(world.ids));
     const faults = {
       stall,
       cut: () => cutOff(world.site, [world.machine(host.life.id)], ms),
@@ -132,7 +212,19 @@ export class SupervisedRun {
         await Promise.all([stalled, next && restart(next)]);
       },
       crash: async () => this.#commands.running?.crash(),
-      switchover: async () => supervisor.term!.leave(world.life(dice.pick(world.holders)).replica.options.id),
+      // Two operators act at once, and name any machine, even one that is just being killed.
+      async switchover() {
+        const meddle = async (): Promise<unknown> => {
+          await world.sleep(dice.pick([0, 20, 400]));
+          return switchAnywhere();
+        };
+        const victim = dice.chance(0.3) ? hosts.get(dice.pick(world.ids))! : null;
+        await Promise.all([
+          switchAnywhere(),
+          meddle(),
+          victim && world.sleep(dice.below(300)).then(() => restart(victim)),
+        ]);
+      },
       async stop() {
         supervisor.stop();
         await supervisor.ended;
@@ -145,7 +237,7 @@ export class SupervisedRun {
   async #leavesAlone(): Promise<void> {
     const { world, dice, reach } = this.#stage;
     const { running, starts } = this.#commands;
-    if (this.#timeouts.get(running!.host) !== USUAL_TIMEOUT_MS) return;
+    if (this.#ports.get(running!.host)!.settings.failoverTimeoutMs !== USUAL_TIMEOUT_MS) return;
     const before = starts.length;
     const own = running!.host.life;
     const other = world.life(dice.pick(world.holders.filter((id) => id !== own.id)));
@@ -201,7 +293,7 @@ export class SupervisedRun {
 
   #supervise(host: Host): Promise<unknown> {
     const { dice, sizes } = this.#stage;
-    const { replica } = host.life;
+    const clock = new DriftingClock(host.thread, dice.pick(CLOCK_RATES));
     const failoverTimeoutMs = dice.choose("failoverTimeoutMs", [
       SHORT_TIMEOUT_MS,
       USUAL_TIMEOUT_MS,
@@ -215,12 +307,13 @@ export class SupervisedRun {
         failoverTimeoutMs,
         shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
         isLone: false,
+        relayPort: 0,
         rootOwner: { uid: 0, gid: 0 },
         sizes,
       },
-      clock: host.thread,
+      clock,
       connection: host.connect(),
-      peers: peersOf(host),
+      peers: new Peers(host.database),
       runId: `run ${this.#runs}`,
       disk: () => ({ totalBytes: ROOMY_BYTES, freeBytes: ROOMY_BYTES }),
       open: async (files) => {
@@ -234,6 +327,7 @@ export class SupervisedRun {
           this.#stage,
           this.#commands,
           host,
+          clock,
           term,
           this.#successorOn(kernel, found),
         );
@@ -248,8 +342,7 @@ export class SupervisedRun {
     };
     const supervisor = new Supervisor(ports);
     this.#supervisors.set(host, supervisor);
-    this.#timeouts.set(host, failoverTimeoutMs);
-    replica.answerQuestions(() => host.inThread(null).then(() => supervisor.answer()), TOPIC);
+    this.#ports.set(host, ports);
     return supervisor.ended;
   }
 
@@ -280,26 +373,11 @@ export class SupervisedRun {
     if (event.kind === "tookOver" && event.waitMs > 0) reach("a successor waits for the lease to end");
     if (event.kind === "mountFailed") reach("a mount fails");
     if (event.kind === "gaveUp") reach("an owner gives up");
+    if (event.kind === "gaveUp" && workplace?.holdsAnswers) reach("the gate holds back an answer for good");
     if (event.kind !== "released" || workplace === null) return;
     // A release keeps everything, even what no client was told.
     workplace.isReleased = true;
     workplace.program.synced = workplace.program.history.length - 1;
     reach("an owner releases the volume");
   }
-}
-
-function peersOf({ life, inThread, catchUp }: Host): Peers {
-  const { replica, isWitness } = life;
-  const orFalse = (error: unknown): false => {
-    if (isBusy(error)) return false;
-    throw error;
-  };
-  return {
-    self: replica.options.id,
-    isWitness,
-    members: () => replica.members(),
-    ask: (member) => replica.askMember(member, TOPIC, new Uint8Array(0)).catch(nullIfBusy).then(inThread),
-    catchUp: () => catchUp().then(() => true, orFalse),
-    askToLead() {},
-  };
 }

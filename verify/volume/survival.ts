@@ -10,22 +10,26 @@ import type { Reach } from "./situations.js";
 
 const NEW_VOLUME = new Tree(new Map([[ROOT, { ...EMPTY, mode: Mode.directory | 0o755, uid: 0, gid: 0 }]]));
 
+export type Past = Pick<Program, "history" | "unanswered" | "synced">;
+
 export class Survival {
   readonly #dice: Dice;
   readonly #reach: Reach;
   /** For each program that has a successor, the index of the state that this has found. */
-  readonly survived = new Map<Program, number>();
-  #last: Program | null = null;
+  readonly survived = new Map<Past, number>();
+  #last: Past | null;
 
-  constructor(dice: Dice, reach: Reach) {
+  constructor(dice: Dice, reach: Reach, restored: Past | null = null) {
+    this.#last = restored;
     this.#dice = dice;
     this.#reach = reach;
   }
 
   /** The program that goes on with the files that `describeMount` has found. */
   successorOn(kernel: Kernel, found: string): Program {
-    this.#last = new Program(kernel, this.#stateLike(found), this.#dice.fork("program"), this.#reach);
-    return this.#last;
+    const program = new Program(kernel, this.#stateLike(found), this.#dice.fork("program"), this.#reach);
+    this.#last = program;
+    return program;
   }
 
   /** Also call this at the end, since a predecessor may be told of a sync long after it has been replaced. */

@@ -5,6 +5,7 @@ import type { Activity, Overview } from "../../library/admin/facts.js";
 import {
   alarmTexts,
   backupText,
+  commandTexts,
   healthText,
   lockText,
   memberTable,
@@ -40,6 +41,7 @@ export const ACTIONS: readonly Action[] = [
       printTable(memberTable(overview));
       print([
         "",
+        ...commandTexts(overview),
         healthText(overview),
         backupText(overview),
         ...(alarms.length === 0 ? [noAlarmsText(overview)] : alarms),
@@ -80,6 +82,12 @@ export const ACTIONS: readonly Action[] = [
     argument: "NAME",
     description: "makes the member with this name or id the leader",
     run: async (client, member) => print([await client.run("move-leader", { member })]),
+  },
+  {
+    name: "switchover",
+    argument: "NAME",
+    description: "moves the command of synod run to the member with this name or id",
+    run: async (client, member) => print([await client.run("switchover", { member })]),
   },
 ];
 

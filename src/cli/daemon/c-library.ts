@@ -9,6 +9,8 @@ export interface CallC {
   (name: string, ...values: Value[]): number;
   /** Does not block this thread. Resolves with the result, even a negative one. */
   inThread(name: string, ...values: Value[]): Promise<number>;
+  /** For a pointer inside a structure. The buffer must stay referenced for as long as that is used. */
+  addressOf(buffer: Buffer): bigint;
 }
 
 /** Numbers are passed as `int`, and bigints as `size_t`. Rejects without Linux or the optional package ffi-rs. */
@@ -33,5 +35,8 @@ export async function openCLibrary(): Promise<CallC> {
   };
   const inThread = (name: string, ...values: Value[]): Promise<number> =>
     ffi.load({ ...described(name, values), runInNewThread: true });
-  return Object.assign(call, { inThread });
+  // `memmove` returns its first argument.
+  const addressOf = (buffer: Buffer): bigint =>
+    ffi.load({ ...described("memmove", [buffer, buffer, 0n]), retType: I64 }) as bigint;
+  return Object.assign(call, { inThread, addressOf });
 }

@@ -1,10 +1,12 @@
-// `snapshot extract`: finds out what a backup is of, and writes its data in the format of etcd or SQLite.
+// `snapshot extract`: finds out what a backup is of, and writes its data in the format of etcd or SQLite, or as files.
 
 import { createReadStream } from "node:fs";
 import { stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { formatSize } from "../../base/byte-size.js";
 import { shellWord } from "../../base/shell-words.js";
+import { applicationIdOfBackup } from "../../database/extract-database.js";
+import { DATABASE } from "../../database/product.js";
 import { chunksOf } from "../../library/node/backup/local-files.js";
 import { withBackupStream } from "../../library/node/rewind/backup-stream.js";
 import type { Product } from "../../library/offline/product.js";
@@ -12,6 +14,7 @@ import { withSurvivorBackup } from "../../library/offline/save-survivor.js";
 import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/format.js";
 import { isBolt } from "../../server/backup/bolt-file.js";
 import { SERVER } from "../../server/product.js";
+import { VOLUME_APPLICATION_ID } from "../../volume/store/schema.js";
 import { CommandFailed } from "../failures.js";
 import { counted } from "../format/counted.js";
 import { StageLine } from "../format/stage-line.js";
@@ -23,7 +26,8 @@ A backup of the key-value store becomes a snapshot for etcdutl snapshot restore 
 revisions, history, leases, users and roles. If etcd needs flags to hold it, a warning names them. Instead of a backup,
 you can give the data directory of a stopped member, as with snapshot save --data-dir.
 
-A backup of synod/database or synod/sqlite becomes an ordinary SQLite file.`;
+A backup of synod/database or synod/sqlite becomes an ordinary SQLite file, and one of synod run a new directory with
+the files of the volume.`;
 
 const OF_ONE_MEMBER =
   "Warning: the snapshot has all writes that this member had accepted, confirmed or not. Other members may have later ones";
@@ -34,8 +38,12 @@ export async function extractBackup(source: string, path: string): Promise<void>
   const withBackup = <T>(use: (backup: string) => Promise<T>): Promise<T> =>
     isMember ? withSurvivorBackup(source, product, use) : use(source);
   if (product !== SERVER) {
-    await withBackup((backup) => product.extract(backup, path));
-    console.log(`Database saved at ${path}`);
+    await withBackup(async (backup) => {
+      if (product === DATABASE && (await applicationIdOfBackup(backup)) === VOLUME_APPLICATION_ID)
+        return (await import("../run/copies.js")).extractVolume(backup, path);
+      await product.extract(backup, path);
+      console.log(`Database saved at ${path}`);
+    });
     if (isMember) console.error(OF_ONE_MEMBER);
     return;
   }

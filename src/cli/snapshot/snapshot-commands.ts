@@ -348,7 +348,7 @@ function restore(): Command {
 
 function extract(): Command {
   const command = new Command("extract")
-    .description("Converts a backup into an etcd snapshot, or a database backup into an SQLite file")
+    .description("Converts a backup into an etcd snapshot, an SQLite file, or the directory of a volume")
     .usage("<backup> <file>")
     .argument("[files...]")
     .addOption(identityOption())

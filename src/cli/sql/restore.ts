@@ -61,8 +61,8 @@ export async function openRestored(
   }
 }
 
-/** The option `restore` refuses a backup with a newer log beside it, but the shell only looks at one. */
-function apartFromArchive<T>(file: string, use: (file: string) => Promise<T>): Promise<T> {
+/** The option `restore` refuses a backup with a newer log beside it, but some commands only look at one. */
+export function apartFromArchive<T>(file: string, use: (file: string) => Promise<T>): Promise<T> {
   if (parseBackupName(basename(file)) === null || !existsSync(join(dirname(file), PIECES_FOLDER)))
     return use(file);
   return withTemporaryFile((copy) => copyFile(file, copy, constants.COPYFILE_FICLONE).then(() => use(copy)));

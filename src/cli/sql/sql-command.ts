@@ -1,9 +1,8 @@
 // `synod sql`: the shell, the server and the restore of a database. Each is loaded only when it runs.
 import { Command, Option } from "commander";
-import { joinRecipients } from "../daemon/backup-settings.js";
 import { UsageError } from "../failures.js";
 import { identityOption, SOURCE_HELP } from "../stored/backup-source.js";
-import { givenSettings, SQL_SETTINGS, STANDARD_DATA_DIR } from "./server/settings.js";
+import { givenSettings, optionOf, SQL_SETTINGS, STANDARD_DATA_DIR } from "./server/settings.js";
 import { DOT_COMMANDS_HELP } from "./shell/dot-commands.js";
 
 const SHELL_HELP = `
@@ -49,11 +48,7 @@ function serveCommand(): Command {
   const command = new Command("serve")
     .description("Runs one replica of a database, and serves it to libSQL clients")
     .addHelpText("after", SERVE_HELP);
-  for (const { name, placeholder, description, standard } of SQL_SETTINGS) {
-    const suffix = standard === "" ? "" : ` (default: ${standard})`;
-    const option = new Option(`--${name} <${placeholder}>`, description + suffix);
-    command.addOption(name === "backup-recipient" ? option.argParser<string>(joinRecipients) : option);
-  }
+  for (const one of SQL_SETTINGS) command.addOption(optionOf(one));
   return command.action(async () => {
     const { runServer } = await import("./server/run-server.js");
     await runServer(givenSettings(command));

@@ -77,6 +77,13 @@ export function tokensIn(file: string | undefined, variable: string): PortToken[
   return text === undefined ? [] : parseTokens(text, file ?? variable);
 }
 
+export function adminTokens(file: string | undefined): string[] {
+  const given = tokensIn(file, "SYNOD_ADMIN_TOKEN");
+  if (given.some(({ isReadOnly }) => isReadOnly))
+    throw new UsageError("an admin token cannot be read-only: list read-only tokens with the client tokens");
+  return given.map(({ token }) => token);
+}
+
 /** `text` is what they were read from. */
 export function clientTokens(file: string | undefined): { tokens: PortToken[]; text: string } {
   const text = textIn(file, "SYNOD_TOKEN");

@@ -87,3 +87,13 @@ export function readBytes(
   into.fill(0, length);
   return length;
 }
+
+/** The header of an SQLite file, at the start of its first block. */
+export const HEADER_BYTES = 100;
+const APPLICATION_ID_OFFSET = 68;
+
+/** What `PRAGMA application_id` has set in a file that begins with `header`. It is 0 for an empty file. */
+export function applicationIdIn(header: Uint8Array): number {
+  if (header.length < HEADER_BYTES) return 0;
+  return new DataView(header.buffer, header.byteOffset).getInt32(APPLICATION_ID_OFFSET);
+}

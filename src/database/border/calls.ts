@@ -1,5 +1,6 @@
 // What the program's thread can ask of the replica's. All of it is plain data. The replica's thread only answers, apart
 // from `CallsToProgram`, so a program that is blocked has nothing pile up (B1).
+import type { AgentCalls } from "../../library/for-products/admin.js";
 import type {
   ControlCalls,
   MetricsText,
@@ -118,16 +119,22 @@ export interface SqlMeasurements {
 export interface CallsToProgram extends ProgramCalls {
   /** For the admin port. */
   scrape(): Promise<MetricsText>;
+  /** Rejects unless the program is the supervisor of a volume. */
+  answerSupervisor(question: Uint8Array): Uint8Array;
 }
 
 /** A call with an `id` can be aborted. */
-export interface ReplicaCalls extends ControlCalls, SyncCalls {
+export interface ReplicaCalls extends ControlCalls, SyncCalls, AgentCalls {
   noteClock(reading: ClockReading): void;
   noteEnvironment(variables: Readonly<Record<string, string | undefined>>): void;
   noteLeaderWork(hasAny: boolean): void;
   setAlarm(alarm: string, isRaised: boolean): void;
   measure(): SqlMeasurements;
   close(): Promise<void>;
+  /** That of the state which this replica has applied, or 0 if it has none. It needs no majority. */
+  applicationId(): number;
+  /** Resolves with what that member's program answers, or with null if it does not. */
+  askSupervisor(member: number, question: Uint8Array): Promise<Uint8Array | null>;
 
   catchUp(): Promise<void>;
   /** Catches up, unless the replica is fresh enough. Rejects with an `SqlError`. */

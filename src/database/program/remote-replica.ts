@@ -2,7 +2,7 @@
 // so simulators run it as it is.
 import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
-import { Closed, OutcomeUnknown } from "../../library/for-products/errors.js";
+import { Closed, OutcomeUnknown, Unavailable } from "../../library/for-products/errors.js";
 import type { MetricsRegistry, ReplicaStatus } from "../../library/for-products/replicas.js";
 import {
   type ChannelEnd,
@@ -56,6 +56,8 @@ export class RemoteReplica {
   #closing: Promise<void> | null = null;
   /** This counts the commits whose answer a synchronous call has given up on, unknown to the published state. */
   abandonedCommits = 0;
+  /** It is null unless the program is the supervisor of a volume. */
+  supervisor: Pick<CallsToProgram, "answerSupervisor"> | null = null;
 
   constructor(options: RemoteReplicaOptions, host: ReplicaHost) {
     const { clock, shared } = options;
@@ -69,6 +71,10 @@ export class RemoteReplica {
       ...this.remote.calls,
       // The delivery may be taken within a synchronous call, and the program's own collectors may run SQL.
       scrape: () => Promise.resolve(options.metrics).then(scrape),
+      answerSupervisor: (question) => {
+        if (this.supervisor === null) throw new Unavailable("no supervisor runs on this replica");
+        return this.supervisor.answerSupervisor(question);
+      },
     };
     this.port = new ThreadPort(host.end, calls, {
       // The rest of this turn may be spent on rendering a page.

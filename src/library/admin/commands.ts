@@ -53,6 +53,14 @@ export async function moveLeader({ control, agent }: Administered, name: string)
   return `${memberLabel(member)} leads now`;
 }
 
+export async function switchOver(administered: Administered, name: string): Promise<string> {
+  if (administered.switchOver === undefined)
+    throw new Refusal(404, "only synod run has a command to switch over: move-leader moves the leadership");
+  const member = findMember(administered.control.members(), name);
+  await administered.switchOver(member.id);
+  return `${memberLabel(member)} runs the command now`;
+}
+
 /** A member shares its name with the one that replaces it, and one's name may be another's id. Neither is guessed. */
 function findMember(members: readonly MemberStatus[], text: string): MemberStatus {
   const found = members.filter(

@@ -14,6 +14,16 @@ export interface MemberReport {
   readonly backups: { readonly lastAgeMs: number | null } | null;
 }
 
+/** What the supervisor of a volume says about its command. It travels between releases too. */
+export interface CommandReport {
+  /** An owner is `starting` while it waits for its predecessor's lease to end, and while it mounts. */
+  readonly state: "standby" | "starting" | "running" | "restarting" | "stopping";
+  /** The next two count from when this supervisor has become the owner, and are 0 on a standby. */
+  readonly restarts: number;
+  /** How many pieces of the command's output have passed the gate, and how long they have waited there in all. */
+  readonly gate: { readonly count: number; readonly totalMs: number };
+}
+
 export interface MemberName {
   readonly id: number;
   /** It is empty if the member has none. */
@@ -28,6 +38,8 @@ export interface MemberOverview extends MemberName {
   readonly release: string | null;
   /** It is null unless the member has answered in time. Releases before 0.7.0 never do. */
   readonly report: MemberReport | null;
+  /** Only with `synod run`. It is null unless the member's supervisor has answered in time. */
+  readonly command?: CommandReport | null;
 }
 
 /** The cluster, as the replica with this `id` sees it. */

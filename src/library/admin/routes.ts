@@ -7,7 +7,7 @@ import { printableLine } from "../../base/printable.js";
 import { messageOf } from "../../base/thrown.js";
 import { MemberError } from "../replica/members/member-error.js";
 import type { Administered } from "./administered.js";
-import { databaseOf, kill, moveLeader, Refusal, removeMember } from "./commands.js";
+import { databaseOf, kill, moveLeader, Refusal, removeMember, switchOver } from "./commands.js";
 import type { Overview } from "./facts.js";
 import { STATUS_PAGE } from "./page-source.js";
 
@@ -98,6 +98,7 @@ const ROUTES: Readonly<Record<string, Route>> = {
   "/kill": command("id", kill),
   "/remove-member": command("member", removeMember),
   "/move-leader": command("member", moveLeader),
+  "/switchover": command("member", switchOver),
 };
 
 function checkAlive({ database }: Administered): void {

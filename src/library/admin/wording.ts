@@ -29,6 +29,21 @@ export function backupText({ members }: Overview): string {
     : `The last backup is ${durationText(Math.min(...ages))} old.`;
 }
 
+/** There are none unless the cluster is that of a volume. */
+export function commandTexts({ members }: Overview): string[] {
+  if (members.every(({ command }) => command === undefined)) return [];
+  const texts = members.flatMap((member) => {
+    if (!member.command || member.command.state === "standby") return [];
+    const { state, restarts, gate } = member.command;
+    const delay =
+      gate.count === 0
+        ? ""
+        : ` Its answers have waited ${(gate.totalMs / gate.count).toFixed(1)} ms on average.`;
+    return `The command is ${state} on ${memberLabel(member)}, after ${restarts} restart${restarts === 1 ? "" : "s"}.${delay}`;
+  });
+  return texts.length > 0 ? texts : ["No replica that answers runs the command."];
+}
+
 /** An alarm that several members have is listed once. */
 export function alarmTexts({ members }: Overview): string[] {
   const raisers = new Map<string, string[]>();

@@ -38,7 +38,7 @@ export interface Tour {
   /** Part of links. */
   readonly name: string;
   readonly title: string;
-  /** The claims of the lecture that it shows (docs/internals/protocol.md). */
+  /** The claims of the lecture that it shows (docs/learning.md). */
   readonly claims: readonly string[];
   readonly setup: Setup;
   readonly stops: readonly Stop[];

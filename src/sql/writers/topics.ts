@@ -13,4 +13,6 @@ export const SqlTopic = {
   program: 32,
   /** To any member. For how long it has held the write lock: see `database/replica/sessions/lock-holds.ts`. */
   lockHold: 33,
+  /** To any member. Whatever its supervisor answers: see `volume/ownership/supervisor.ts`. */
+  supervisor: 34,
 } as const;

@@ -2,6 +2,7 @@
 // and then makes its changes without a pause. A failed operation changes nothing, and commits split none (M1).
 import type { Clock } from "../../base/clock.js";
 import { persist } from "../store/connection.js";
+import type { DiskSpace } from "../store/disk-space.js";
 import { type Epoch, Tables } from "../store/tables.js";
 import { Committer, type CommitterPorts } from "./committer.js";
 import { FileError } from "./file-error.js";
@@ -9,11 +10,6 @@ import { View } from "./view.js";
 
 /** A change takes room in the log, in a journal and in the database's file. */
 const COPIES_ON_DISK = 3;
-
-export interface DiskSpace {
-  readonly totalBytes: number;
-  readonly freeBytes: number;
-}
 
 export interface FilePorts extends CommitterPorts {
   /** Of the disk with the data directory. */

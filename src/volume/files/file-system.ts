@@ -1,10 +1,11 @@
 // The files of a volume, for one term of one owner. It cannot be used again once it has given up (M5).
 import { persist } from "../store/connection.js";
+import type { DiskSpace } from "../store/disk-space.js";
 import { type Inode, Mode, newInode, ROOT } from "../store/records.js";
 import { type Epoch, takeOver } from "../store/tables.js";
 import type { Claim } from "../store/tenure.js";
 import { Contents } from "./contents.js";
-import { Context, type DiskSpace, type FilePorts, nanosecondsOf } from "./context.js";
+import { Context, type FilePorts, nanosecondsOf } from "./context.js";
 import { Directories } from "./directories.js";
 import { Sweeper } from "./sweeper.js";
 

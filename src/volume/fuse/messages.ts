@@ -4,8 +4,8 @@
 import { concatBytes } from "../../base/bytes.js";
 import { latin1OfBytes, writeLatin1 } from "../../base/latin1.js";
 import type { AttributeChanges } from "../files/contents.js";
-import type { DiskSpace } from "../files/context.js";
 import type { FileErrorCode } from "../files/file-error.js";
+import type { DiskSpace } from "../store/disk-space.js";
 import { CHUNK_BYTES, type Entry, type Inode, MAX_INODE, MAX_NAME_BYTES } from "../store/records.js";
 
 export const MAJOR = 7;

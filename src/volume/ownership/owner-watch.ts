@@ -1,13 +1,12 @@
 // Finds out whether a majority has lost sight of the owner (M7). Each supervisor keeps asking all others whether they
 // hold or await the lease, and tells whoever asks whether it has heard a yes lately.
 import { every } from "../../base/wait.js";
+import type { Answers } from "./peers.js";
 import type { SupervisorPorts } from "./ports.js";
 
 export const ASK_MS = 100;
 /** An owner is missed after this time, and a report of that counts for as long. */
 const SILENCE_MS = 1000;
-
-const Answer = { hasHeard: 0, isOwner: 1, missesOwner: 2 } as const;
 
 export class OwnerWatch {
   readonly #ports: Pick<SupervisorPorts, "clock" | "peers">;
@@ -34,9 +33,9 @@ export class OwnerWatch {
     });
   }
 
-  answer(): Uint8Array {
-    if (this.#isOwner()) return Uint8Array.of(Answer.isOwner);
-    return Uint8Array.of(this.#missesOwner ? Answer.missesOwner : Answer.hasHeard);
+  answer(): Answers["watch"] {
+    if (this.#isOwner()) return "isOwner";
+    return this.#missesOwner ? "missesOwner" : "hasHeard";
   }
 
   /** Call this for a new epoch too, because its owner may not have been asked yet. */
@@ -61,10 +60,10 @@ export class OwnerWatch {
     const { clock, peers } = this.#ports;
     if (member === peers.self || this.#asked.has(member)) return;
     this.#asked.add(member);
-    const answer = (await peers.ask(member))?.[0];
+    const answer = await peers.ask(member, { kind: "watch" });
     this.#asked.delete(member);
-    if (answer === Answer.isOwner) this.noteOwner();
-    if (answer === Answer.missesOwner) this.#missedAt.set(member, clock.now());
+    if (answer === "isOwner") this.noteOwner();
+    if (answer === "missesOwner") this.#missedAt.set(member, clock.now());
     else this.#missedAt.delete(member);
   }
 }

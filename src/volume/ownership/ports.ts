@@ -1,10 +1,11 @@
 // What a supervisor needs of its process and its machine, and what it reports.
 import type { Clock } from "../../base/clock.js";
-import type { DiskSpace } from "../files/context.js";
 import type { FileSystem } from "../files/file-system.js";
 import type { VolumeSizes } from "../files/sizes.js";
 import type { Connection } from "../store/connection.js";
+import type { DiskSpace } from "../store/disk-space.js";
 import type { Inode } from "../store/records.js";
+import type { Peers } from "./peers.js";
 
 export interface Settings {
   /** The length of a lease. */
@@ -13,22 +14,11 @@ export interface Settings {
   readonly shutdownTimeoutMs: number;
   /** A supervisor without peers ends with its command. */
   readonly isLone: boolean;
+  /** Where this supervisor takes relayed connections, or 0. */
+  readonly relayPort: number;
   /** Who owns the root directory of a new volume. */
   readonly rootOwner: Pick<Inode, "uid" | "gid">;
   readonly sizes: VolumeSizes;
-}
-
-export interface Peers {
-  readonly self: number;
-  /** It has no files, and only says what it has heard of the owner. */
-  readonly isWitness: boolean;
-  members(): readonly { readonly id: number; readonly isVoter: boolean }[];
-  /** Resolves with what that member's supervisor answers, or with null if it does not. */
-  ask(member: number): Promise<Uint8Array | null>;
-  /** Resolves with whether this replica now has all that was committed before the call. */
-  catchUp(): Promise<boolean>;
-  /** Asks for the leadership, because a commit at the leader is quicker. It may come to nothing. */
-  askToLead(): void;
 }
 
 /** The user's command, with all its descendants. */
@@ -44,7 +34,8 @@ export interface Command {
 export interface Workplace {
   /** The keeper kills the command at that time on the supervisor's clock, even if the supervisor is stuck (M6). */
   keepUntil(leaseEnd: number): void;
-  start(): Command;
+  /** `onStart` is not called for a command that cannot be started, and clients are sent to it only afterwards. */
+  start(onStart: () => void): Command;
   /**
    * Kills the command, and unmounts. It is called once. It must force the unmount before it waits for the command,
    * because a process cannot die while its request has no answer, and after giving up none gets one.

@@ -2,19 +2,25 @@
 // term, and stands by again. It outlives the command, so a broken release never costs the majority (M8).
 import { newCancelController } from "../../base/cancel.js";
 import { sleep } from "../../base/wait.js";
+import type { CommandReport } from "../../library/for-products/admin.js";
 import { isPassing } from "../store/connection.js";
 import { ANYONE, readTenure, type Tenure } from "../store/tenure.js";
 import { ASK_MS, OwnerWatch } from "./owner-watch.js";
+import type { Answers, Question } from "./peers.js";
 import type { SupervisorPorts } from "./ports.js";
 import { Term } from "./term.js";
+
+const STANDBY: CommandReport = { state: "standby", restarts: 0, gate: { count: 0, totalMs: 0 } };
 
 export class Supervisor {
   readonly #ports: SupervisorPorts;
   readonly #watch: OwnerWatch;
   readonly #stopping = newCancelController();
   #claims = 0;
+  /** Whether the last read has succeeded, for which the replica must keep up with the others. */
+  #hasRead = false;
   #failure: { readonly cause: unknown } | null = null;
-  /** The tenure as it was last read, and since when it has been like that. */
+  /** The tenure as it was last read, and since when its epoch and its successor have been the same. */
   #seen: { readonly tenure: Tenure | null; readonly since: number } | null = null;
   /** After a term, the other machines get the first chance. */
   #abstainsUntil = Number.NEGATIVE_INFINITY;
@@ -30,12 +36,36 @@ export class Supervisor {
     };
     this.#ports = ports;
     this.#watch = new OwnerWatch(ports, () => this.term?.signal.aborted === false, onBroken);
+    ports.peers.answerWith((question) => this.#answer(question));
     this.ended = this.#run().finally(this.#watch.stop);
   }
 
-  /** For the question of another supervisor. */
-  answer(): Uint8Array {
-    return this.#watch.answer();
+  /** As this supervisor has last read it, which it does only while it stands by. */
+  get tenure(): Tenure | null {
+    return this.#seen?.tenure ?? null;
+  }
+
+  report(): CommandReport {
+    return this.term?.report() ?? STANDBY;
+  }
+
+  #answer(question: Question): Answers[keyof Answers] | null {
+    const { term } = this;
+    switch (question.kind) {
+      case "watch":
+        return this.#watch.answer();
+      case "report":
+        return this.report();
+      case "canOwn":
+        return !this.#stopping.signal.aborted && this.#hasRead;
+      case "leave":
+        // One that is starting may not release yet (M6), and one that is stopping has its successor.
+        if (term?.state !== "running" && term?.state !== "restarting") return false;
+        term.leave(question.successor);
+        return true;
+      default:
+        return null;
+    }
   }
 
   stop(): void {
@@ -44,10 +74,10 @@ export class Supervisor {
   }
 
   async #run(): Promise<number | null> {
-    const { clock, peers, settings, runId } = this.#ports;
+    const { clock, settings, runId } = this.#ports;
     const { signal } = this.#stopping;
     for (; !signal.aborted; await sleep(clock, ASK_MS, signal)) {
-      const vacancy = peers.isWitness ? null : await this.#findVacancy();
+      const vacancy = await this.#findVacancy();
       if (vacancy === null || signal.aborted) continue;
       this.#claims += 1;
       this.term = new Term(this.#ports, vacancy.last, `${runId}-${this.#claims}`);
@@ -67,6 +97,7 @@ export class Supervisor {
       const last = await this.#read();
       return this.#mayTakeOver(last) ? { last } : null;
     } catch (error) {
+      this.#hasRead = false;
       if (isPassing(error)) return null;
       throw error;
     }
@@ -74,11 +105,12 @@ export class Supervisor {
 
   async #read(): Promise<Tenure | null> {
     const tenure = await readTenure(this.#ports.connection);
+    this.#hasRead = true;
     const before = this.#seen?.tenure;
     const isNewEpoch = tenure?.epoch !== before?.epoch;
     if (isNewEpoch) this.#watch.noteOwner();
-    if (this.#seen === null || isNewEpoch || tenure?.successor !== before?.successor)
-      this.#seen = { tenure, since: this.#ports.clock.now() };
+    const isSame = this.#seen !== null && !isNewEpoch && tenure?.successor === before?.successor;
+    this.#seen = { tenure, since: isSame ? this.#seen!.since : this.#ports.clock.now() };
     return tenure;
   }
 

@@ -5,6 +5,7 @@
 // At any point it may give up instead (M5), and then nothing that it has not committed reaches anybody.
 import { type CancelSignal, newCancelController, untilCanceled } from "../../base/cancel.js";
 import { inTime, sleep } from "../../base/wait.js";
+import type { CommandReport } from "../../library/for-products/admin.js";
 import { FileSystem } from "../files/file-system.js";
 import { commitAsOwner } from "../store/owner-commit.js";
 import { type Amendment, ANYONE, amendTenure, EpochLost, type Tenure } from "../store/tenure.js";
@@ -19,6 +20,8 @@ export const QUICK_MS = 10_000;
 export const FAILURES_PER_TURN = 3;
 const FIRST_PAUSE_MS = 100;
 const MAX_PAUSE_MS = 30_000;
+const LEAD_CHECK_MS = 1000;
+const MAX_LEAD_PAUSE_MS = 600_000;
 
 export interface Outcome {
   /** False if the claim has failed. */
@@ -43,21 +46,45 @@ export class Term {
   #workplace: Workplace | null = null;
   #status: number | null = null;
   #isReleased = false;
+  #isRunning = false;
+  #starts = 0;
+  readonly #gate = { count: 0, totalMs: 0 };
+  /** How often in a row the command has ended soon after its start, under any owner. */
+  failures: number;
+  readonly claim: string;
   /** Resolves when nothing of this term is left on the machine. */
   readonly ended: Promise<Outcome>;
 
   /** `last` is null for a new volume. */
   constructor(ports: SupervisorPorts, last: Tenure | null, claim: string) {
     this.#ports = ports;
+    this.claim = claim;
+    this.failures = ports.settings.isLone ? 0 : (last?.failures ?? 0);
     this.#epoch = (last?.epoch ?? 0) + 1;
     const onExtended = (): void => this.#workplace?.keepUntil(this.#lease.endsAt);
     this.#lease = new Lease(ports, { signal: this.signal, giveUp: this.#giveUp, onExtended });
-    this.ended = this.#run(last, claim);
+    this.ended = this.#run(last);
   }
 
-  /** It is aborted when this supervisor no longer holds or awaits the lease. Forwarded connections end then. */
+  /** It is aborted when this supervisor no longer holds or awaits the lease. */
   get signal(): CancelSignal {
     return this.#over.signal;
+  }
+
+  /** Whether it has ended without a release, so that what the command has sent must not reach its clients. */
+  get hasGivenUp(): boolean {
+    return this.signal.aborted && !this.#isReleased;
+  }
+
+  get state(): CommandReport["state"] {
+    if (this.signal.aborted || this.#files === null) return "standby";
+    if (this.#leaving.signal.aborted) return "stopping";
+    if (this.#isRunning) return "running";
+    return this.#status === null ? "starting" : "restarting";
+  }
+
+  report(): CommandReport {
+    return { state: this.state, restarts: Math.max(0, this.#starts - 1), gate: { ...this.#gate } };
   }
 
   /** Ends the command in order, and releases the volume. */
@@ -67,12 +94,18 @@ export class Term {
   }
 
   /**
-   * The gate (M3): resolves when what the command has sent until now may reach a client, because all its changes so far
-   * are committed, and no successor can have made later ones. Rejects if the term ends first.
+   * For the gate (M3): resolves when what the command has sent until now may reach a client, because all its changes so
+   * far are committed, and no successor can have made later ones while it ran. If the owner gives up first, it resolves
+   * with false, or never.
    */
-  async untilSafeToSend(): Promise<void> {
-    await untilCanceled(this.#files!.sync(), this.signal);
-    this.#checkOwning();
+  async untilSafeToSend(): Promise<boolean> {
+    const { clock } = this.#ports;
+    const since = clock.now();
+    await this.#files!.sync();
+    this.#lease.check();
+    this.#gate.count += 1;
+    this.#gate.totalMs += clock.now() - since;
+    return !this.hasGivenUp;
   }
 
   readonly #giveUp = (cause: unknown): void => {
@@ -83,10 +116,10 @@ export class Term {
     if (!hasLostRace) this.#ports.report({ kind: "gaveUp", cause });
   };
 
-  async #run(last: Tenure | null, claim: string): Promise<Outcome> {
+  async #run(last: Tenure | null): Promise<Outcome> {
     const work = async (): Promise<void> => {
-      if (!(await this.#takeOver(last, claim))) return;
-      if (!this.#leaving.signal.aborted) await this.#runCommands(last?.failures ?? 0);
+      if (!(await this.#takeOver(last))) return;
+      if (!this.#leaving.signal.aborted) await this.#runCommands();
       await this.#release();
     };
     await untilCanceled(work(), this.signal).catch(this.#giveUp);
@@ -100,22 +133,22 @@ export class Term {
   }
 
   /** Resolves with false if it has to leave before its wait is over, in which case it must not release. */
-  async #takeOver(last: Tenure | null, claim: string): Promise<boolean> {
+  async #takeOver(last: Tenure | null): Promise<boolean> {
     const { settings, clock, connection, peers, disk, report } = this.#ports;
-    const { failoverTimeoutMs, sizes, rootOwner } = settings;
+    const { failoverTimeoutMs, relayPort, sizes, rootOwner } = settings;
     const earlierMs = last === null || last.successor !== null ? 0 : last.timeoutMs;
     // If this owner dies while it waits, its successor has to outwait the earlier one too.
     const timeoutMs = Math.max(earlierMs, failoverTimeoutMs);
     const ports = { connection, clock, sizes, disk, signal: this.signal, giveUp: this.#giveUp };
     this.#files = await FileSystem.takeOver(
       ports,
-      { epoch: this.#epoch, claim, member: peers.self, timeoutMs },
+      { epoch: this.#epoch, claim: this.claim, member: peers.self, relayPort, timeoutMs },
       rootOwner,
     );
     const waitMs = earlierMs === 0 ? 0 : earlierMs * MAX_DRIFT + MARGIN_MS;
     report({ kind: "tookOver", epoch: this.#epoch, waitMs });
     this.#lease.keep(this.#epoch).catch(this.#giveUp);
-    peers.askToLead();
+    this.#keepLeading().catch(this.#giveUp);
     if (waitMs > 0 && !(await this.#pause(waitMs))) return false;
     // Until now, the earlier command may have been reading a file that has no name.
     await this.#files.sweepLeftovers();
@@ -123,7 +156,23 @@ export class Term {
     return true;
   }
 
-  async #runCommands(earlierFailures: number): Promise<void> {
+  /**
+   * A commit at the leader is quicker (M7). The pauses grow, because the cluster may have a reason of its own for
+   * another leader, such as a slow disk here.
+   */
+  async #keepLeading(): Promise<void> {
+    const { clock, peers } = this.#ports;
+    let pauseMs = LEAD_CHECK_MS;
+    while (!this.signal.aborted && !this.#leaving.signal.aborted) {
+      if (peers.isFollower) {
+        await peers.askToLead();
+        await sleep(clock, pauseMs, this.signal);
+        pauseMs = Math.min(MAX_LEAD_PAUSE_MS, 2 * pauseMs);
+      } else await sleep(clock, LEAD_CHECK_MS, this.signal);
+    }
+  }
+
+  async #runCommands(): Promise<void> {
     const { open, settings, report } = this.#ports;
     this.#checkOwning();
     const opening = open(this.#files!, this.#giveUp).catch((cause: unknown) => {
@@ -136,9 +185,9 @@ export class Term {
     if (workplace === null) return report({ kind: "mountFailed", cause: this.#mountFailure!.cause });
     this.#workplace = workplace;
     workplace.keepUntil(this.#lease.endsAt);
-    let failures = settings.isLone ? 0 : earlierFailures;
-    while (await this.#pause(failures === 0 ? 0 : Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures))) {
-      failures = await this.#runCommand(workplace, failures);
+    while (await this.#pause(pauseAfter(this.failures))) {
+      await this.#runCommand(workplace);
+      const { failures } = this;
       report({ kind: "ended", status: this.#status!, failures });
       await this.#files!.sync();
       if (settings.isLone || this.#leaving.signal.aborted) return;
@@ -147,12 +196,14 @@ export class Term {
     }
   }
 
-  /** Resolves with the number of quick failures in a row afterwards. */
-  async #runCommand(workplace: Workplace, failures: number): Promise<number> {
+  async #runCommand(workplace: Workplace): Promise<void> {
     const { clock, settings, report } = this.#ports;
     this.#checkOwning();
-    const command = workplace.start();
-    report({ kind: "started" });
+    this.#starts += 1;
+    const command = workplace.start(() => {
+      this.#isRunning = true;
+      report({ kind: "started" });
+    });
     const hasEnded = newCancelController();
     const ended = command.ended.finally(() => hasEnded.abort());
     let isQuick = true;
@@ -160,7 +211,8 @@ export class Term {
       await sleep(clock, QUICK_MS, hasEnded.signal);
       if (hasEnded.signal.aborted) return;
       isQuick = false;
-      if (failures > 0) await this.#amend({ failures: 0 });
+      if (this.failures > 0) await this.#amend({ failures: 0 });
+      this.failures = 0;
     };
     const settled = settle().catch(this.#giveUp);
     const onLeaving = (): void => {
@@ -169,12 +221,12 @@ export class Term {
     };
     this.#leaving.signal.addEventListener("abort", onLeaving);
     this.#status = await ended;
+    this.#isRunning = false;
     this.#leaving.signal.removeEventListener("abort", onLeaving);
     await settled;
     // If the keeper has killed it, it has not failed.
     this.#checkOwning();
-    if (!isQuick) return 0;
-    return this.#leaving.signal.aborted ? failures : failures + 1;
+    if (isQuick && !this.#leaving.signal.aborted) this.failures += 1;
   }
 
   async #release(): Promise<void> {
@@ -209,4 +261,8 @@ export class Term {
     const ports = { clock, connection, signal: this.signal };
     return commitAsOwner(ports, (run) => amendTenure(run, this.#epoch, amendment));
   }
+}
+
+function pauseAfter(failures: number): number {
+  return failures === 0 ? 0 : Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures);
 }

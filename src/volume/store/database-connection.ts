@@ -4,6 +4,8 @@ import type { Connection, Row, Run } from "./connection.js";
 
 /** A read that waits blocks the event loop, so it gives up soon, and is repeated. */
 export const READ_TIMEOUT_MS = 250;
+/** For the database. An owner is the only writer, and catches up each second, so its reads need no round trip. */
+export const MAX_AGE_MS = 2000;
 
 export function connectionTo(database: ReplicatedDatabase): Connection & { close(): void } {
   // A read on the writer's connection would wait for its commit.

@@ -1,37 +1,43 @@
-// The tables of a volume. Their format has a version of its own, in the one row of the table `volume`.
+// The tables of a volume. Their format has a version of its own, in the one row of `volume_head`.
 import type { Row, Run } from "./connection.js";
 import { ROOT } from "./records.js";
 
 const FORMAT = 1;
+/** "SynV", in the header of the SQLite file, where it tells a volume from an ordinary database without a query. */
+export const VOLUME_APPLICATION_ID = 0x53796e56;
 
 const DEFINITIONS = [
-  `CREATE TABLE volume (
-    format INTEGER, epoch INTEGER, claim TEXT, member INTEGER, timeout_ms INTEGER, successor INTEGER, failures INTEGER,
-    commits INTEGER, last_inode INTEGER
+  `PRAGMA application_id = ${VOLUME_APPLICATION_ID}`,
+  `CREATE TABLE volume_head (
+    format INTEGER, epoch INTEGER, claim TEXT, member INTEGER, relay_port INTEGER, timeout_ms INTEGER,
+    successor INTEGER, failures INTEGER, commits INTEGER, last_inode INTEGER
   ) STRICT`,
-  `CREATE TABLE inodes (
+  `CREATE TABLE volume_inodes (
     id INTEGER PRIMARY KEY, mode INTEGER, uid INTEGER, gid INTEGER, links INTEGER, device INTEGER, size INTEGER,
     atime INTEGER, mtime INTEGER, ctime INTEGER, target BLOB, parent INTEGER, last_position INTEGER, stale_from INTEGER
   ) STRICT`,
-  "CREATE INDEX garbage ON inodes (id) WHERE links = 0 OR stale_from IS NOT NULL",
-  `CREATE TABLE entries (
+  "CREATE INDEX volume_garbage ON volume_inodes (id) WHERE links = 0 OR stale_from IS NOT NULL",
+  `CREATE TABLE volume_entries (
     directory INTEGER, name BLOB, inode INTEGER, type INTEGER, position INTEGER, PRIMARY KEY (directory, name)
   ) STRICT, WITHOUT ROWID`,
-  "CREATE INDEX listings ON entries (directory, position)",
-  "CREATE TABLE chunks (key INTEGER PRIMARY KEY, bytes BLOB) STRICT",
+  "CREATE INDEX volume_listings ON volume_entries (directory, position)",
+  "CREATE TABLE volume_chunks (key INTEGER PRIMARY KEY, bytes BLOB) STRICT",
 ];
 
-export const TABLE_NAMES = "SELECT name FROM sqlite_schema WHERE type = 'table'";
+export const IDENTIFICATION =
+  "SELECT application_id, (SELECT count(*) FROM sqlite_schema) FROM pragma_application_id";
 
 /** The database is not a volume that this version can use. */
 export class NotAVolume extends Error {}
 
-/** Gets the rows of `TABLE_NAMES`. False for an empty database. Throws `NotAVolume`. */
-export function isVolume(tables: readonly Row[]): boolean {
-  const names = tables.map(([name]) => name);
-  if (names.length === 0) return false;
-  if (["volume", "inodes", "entries", "chunks"].every((name) => names.includes(name))) return true;
-  throw new NotAVolume("this is an ordinary database, and not a volume: use another data directory");
+/** Gets the rows of `IDENTIFICATION`. False for an empty database. Throws `NotAVolume`. */
+export function isVolume([row]: readonly Row[]): boolean {
+  const [applicationId, definitions] = row!.map(Number);
+  if (applicationId === VOLUME_APPLICATION_ID) return true;
+  if (definitions === 0) return false;
+  throw new NotAVolume(
+    "this is an ordinary database, and not a volume: use another data directory, and a secret that no other cluster has",
+  );
 }
 
 export function checkFormat(format: number): void {
@@ -44,5 +50,5 @@ export function checkFormat(format: number): void {
 /** The caller adds the root directory. */
 export function createTables(run: Run): void {
   for (const sql of DEFINITIONS) run(sql);
-  run("INSERT INTO volume (format, epoch, failures, last_inode) VALUES (?, 0, 0, ?)", FORMAT, ROOT);
+  run("INSERT INTO volume_head (format, epoch, failures, last_inode) VALUES (?, 0, 0, ?)", FORMAT, ROOT);
 }

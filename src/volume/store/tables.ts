@@ -5,7 +5,7 @@ import { bytesOfLatin1, latin1OfBytes } from "../../base/latin1.js";
 import type { Batch } from "./batch.js";
 import type { Connection, Row, Run, Value } from "./connection.js";
 import { CHUNK_BYTES, type Entry, INDEX_BITS, type Inode, MAX_CHUNKS } from "./records.js";
-import { createTables, isVolume, TABLE_NAMES } from "./schema.js";
+import { createTables, IDENTIFICATION, isVolume } from "./schema.js";
 import { beginEpoch, type Claim, EpochLost } from "./tenure.js";
 
 /** What an owner starts from. */
@@ -26,36 +26,36 @@ export interface Commit {
 
 /** Begins an epoch, and creates the volume with `root` if there is none. Throws `EpochLost` or `NotAVolume`. */
 export function takeOver(run: Run, claim: Claim, root: Inode): Epoch {
-  if (!isVolume(run(TABLE_NAMES))) {
+  if (!isVolume(run(IDENTIFICATION))) {
     createTables(run);
     putInode(run, root);
   }
   beginEpoch(run, claim);
-  const lastInode = Number(run("SELECT last_inode FROM volume")[0]![0]);
+  const lastInode = Number(run("SELECT last_inode FROM volume_head")[0]![0]);
   return { epoch: claim.epoch, lastInode, freeBytes: freeBytesOf(run) };
 }
 
 /** Returns the space in the database's file that no row uses afterwards. Throws `EpochLost`. */
 export function applyCommit(run: Run, { epoch, number, lastInode, batch }: Commit): number {
-  const [head] = run("SELECT commits FROM volume WHERE epoch = ?", epoch);
+  const [head] = run("SELECT commits FROM volume_head WHERE epoch = ?", epoch);
   if (head === undefined) throw new EpochLost();
   if (Number(head[0]) === number) return freeBytesOf(run);
   assert(Number(head[0]) === number - 1, "no commit is skipped (M5)");
-  run("UPDATE volume SET commits = ?, last_inode = ?", number, lastInode);
+  run("UPDATE volume_head SET commits = ?, last_inode = ?", number, lastInode);
   for (const [id, inode] of batch.inodes) {
-    if (inode === null) run("DELETE FROM inodes WHERE id = ?", id);
+    if (inode === null) run("DELETE FROM volume_inodes WHERE id = ?", id);
     else putInode(run, inode);
   }
   for (const [directory, entries] of batch.entries)
     for (const [name, entry] of entries) putEntry(run, directory, name, entry);
   for (const [id, from] of batch.cuts)
-    run("DELETE FROM chunks WHERE key BETWEEN ? AND ?", keyOf(id, from), keyOf(id, MAX_CHUNKS - 1));
+    run("DELETE FROM volume_chunks WHERE key BETWEEN ? AND ?", keyOf(id, from), keyOf(id, MAX_CHUNKS - 1));
   for (const [id, chunks] of batch.chunks) {
     for (const [index, chunk] of chunks) {
       // The last chunk of a file has only the bytes that the file has.
       const bytes = chunk.subarray(0, Math.max(0, (batch.inodes.get(id)?.size ?? 0) - index * CHUNK_BYTES));
       run(
-        "INSERT INTO chunks VALUES (?, ?) ON CONFLICT DO UPDATE SET bytes = excluded.bytes",
+        "INSERT INTO volume_chunks VALUES (?, ?) ON CONFLICT DO UPDATE SET bytes = excluded.bytes",
         keyOf(id, index),
         bytes,
       );
@@ -73,7 +73,7 @@ export class Tables {
   }
 
   async inode(id: number): Promise<Inode | null> {
-    const [row] = await this.#read("SELECT * FROM inodes WHERE id = ?", id);
+    const [row] = await this.#read("SELECT * FROM volume_inodes WHERE id = ?", id);
     return row === undefined ? null : inodeOf(row);
   }
 
@@ -92,31 +92,37 @@ export class Tables {
     return rows.map(entryOf);
   }
 
-  /** Those from the index `first` to `last` that exist. */
-  async chunks(id: number, first: number, last: number): Promise<Map<number, Uint8Array>> {
+  /** Those from the index `first` to `last` that exist, up to `limit`, in their order. */
+  async chunks(
+    id: number,
+    first: number,
+    last: number,
+    limit = MAX_CHUNKS,
+  ): Promise<Map<number, Uint8Array>> {
     const rows = await this.#read(
-      "SELECT key, bytes FROM chunks WHERE key BETWEEN ? AND ?",
+      "SELECT key, bytes FROM volume_chunks WHERE key BETWEEN ? AND ? ORDER BY key LIMIT ?",
       keyOf(id, first),
       keyOf(id, last),
+      BigInt(limit),
     );
     return new Map(rows.map(([key, bytes]) => [indexOf(key), bytes as Uint8Array]));
   }
 
   /** The index from which `count` chunks exist up to `last`; null if fewer exist from `first` on. */
   async startOfLastChunks(id: number, first: number, last: number, count: number): Promise<number | null> {
-    const sql = "SELECT key FROM chunks WHERE key BETWEEN ? AND ? ORDER BY key DESC LIMIT 1 OFFSET ?";
+    const sql = "SELECT key FROM volume_chunks WHERE key BETWEEN ? AND ? ORDER BY key DESC LIMIT 1 OFFSET ?";
     const [row] = await this.#read(sql, keyOf(id, first), keyOf(id, last), BigInt(count - 1));
     return row === undefined ? null : indexOf(row[0]);
   }
 
   /** The inodes that have no name, or chunks to delete. */
   async garbage(): Promise<number[]> {
-    const rows = await this.#read("SELECT id FROM inodes WHERE links = 0 OR stale_from IS NOT NULL");
+    const rows = await this.#read("SELECT id FROM volume_inodes WHERE links = 0 OR stale_from IS NOT NULL");
     return rows.map(([id]) => Number(id));
   }
 }
 
-const ENTRIES = "SELECT name, inode, type, position FROM entries WHERE directory = ?";
+const ENTRIES = "SELECT name, inode, type, position FROM volume_entries WHERE directory = ?";
 
 function freeBytesOf(run: Run): number {
   return Number(run("PRAGMA freelist_count")[0]![0]) * Number(run("PRAGMA page_size")[0]![0]);
@@ -163,7 +169,7 @@ function putInode(run: Run, inode: Inode): void {
     lastPosition,
     staleFrom,
   ];
-  run("REPLACE INTO inodes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", ...values);
+  run("REPLACE INTO volume_inodes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", ...values);
 }
 
 function inodeOf(row: Row): Inode {
@@ -203,10 +209,10 @@ function inodeOf(row: Row): Inode {
 
 function putEntry(run: Run, directory: number, name: string, entry: Entry | null): void {
   const bytes = bytesOfLatin1(name);
-  if (entry === null) run("DELETE FROM entries WHERE directory = ? AND name = ?", directory, bytes);
+  if (entry === null) run("DELETE FROM volume_entries WHERE directory = ? AND name = ?", directory, bytes);
   else
     run(
-      "REPLACE INTO entries VALUES (?, ?, ?, ?, ?)",
+      "REPLACE INTO volume_entries VALUES (?, ?, ?, ?, ?)",
       directory,
       bytes,
       entry.inode,

@@ -1,16 +1,20 @@
 // Who owns a volume, as its database records it. Rule: every change is made in a transaction that checks the epoch
 // (M4), and may be repeated if its outcome is unknown.
 import type { Connection, Run } from "./connection.js";
-import { checkFormat, isVolume, TABLE_NAMES } from "./schema.js";
+import { checkFormat, IDENTIFICATION, isVolume, NotAVolume } from "./schema.js";
 
 /** A released volume without a named successor is for anyone. No member has this id. */
 export const ANYONE = 0;
+/** The member of an epoch that an import has begun. */
+export const IMPORTER = -1;
 
 export interface Tenure {
   readonly epoch: number;
   /** Names the one attempt of one process that has won this epoch. */
   readonly claim: string;
   readonly member: number;
+  /** Where standbys reach the owner's command, on that member's host. It is 0 if they cannot. */
+  readonly relayPort: number;
   /** For so long after the next epoch begins, the command of this owner or of an earlier one may still run (M6). */
   readonly timeoutMs: number;
   /** Null until the owner has released the volume. */
@@ -28,29 +32,43 @@ export class EpochLost extends Error {
 
 /** Null if no volume has been created yet. Rejects with `NotAVolume`. */
 export async function readTenure(connection: Connection): Promise<Tenure | null> {
-  if (!isVolume(await connection.read(TABLE_NAMES))) return null;
-  checkFormat(Number((await connection.read("SELECT format FROM volume"))[0]?.[0]));
+  if (!isVolume(await connection.read(IDENTIFICATION))) return null;
+  checkFormat(Number((await connection.read("SELECT format FROM volume_head"))[0]?.[0]));
   const [row] = await connection.read(
-    "SELECT epoch, claim, member, timeout_ms, successor, failures FROM volume",
+    "SELECT epoch, claim, member, relay_port, timeout_ms, successor, failures FROM volume_head",
   );
-  const [epoch, claim, member, timeoutMs, successor, failures] = row!;
+  const [epoch, claim, member, relayPort, timeoutMs, successor, failures] = row!;
+  if (Number(member) === IMPORTER && successor === null)
+    throw new NotAVolume(
+      "the import of this volume has not finished: delete its data directory, and import again",
+    );
   return {
     epoch: Number(epoch),
     claim: String(claim),
     member: Number(member),
+    relayPort: Number(relayPort),
     timeoutMs: Number(timeoutMs),
     successor: successor === null ? null : Number(successor),
     failures: Number(failures),
   };
 }
 
-export type Claim = Pick<Tenure, "epoch" | "claim" | "member" | "timeoutMs">;
+export type Claim = Pick<Tenure, "epoch" | "claim" | "member" | "relayPort" | "timeoutMs">;
 
 /** Begins `epoch` if the one before it is still the latest. Throws `EpochLost`. */
-export function beginEpoch(run: Run, { epoch, claim, member, timeoutMs }: Claim): void {
-  const changes = "epoch = ?, claim = ?, member = ?, timeout_ms = ?, successor = NULL, commits = 0";
-  run(`UPDATE volume SET ${changes} WHERE epoch = ?`, epoch, claim, member, timeoutMs, epoch - 1);
-  if (run("SELECT 1 FROM volume WHERE epoch = ? AND claim = ?", epoch, claim).length === 0)
+export function beginEpoch(run: Run, { epoch, claim, member, relayPort, timeoutMs }: Claim): void {
+  const changes =
+    "epoch = ?, claim = ?, member = ?, relay_port = ?, timeout_ms = ?, successor = NULL, commits = 0";
+  run(
+    `UPDATE volume_head SET ${changes} WHERE epoch = ?`,
+    epoch,
+    claim,
+    member,
+    relayPort,
+    timeoutMs,
+    epoch - 1,
+  );
+  if (run("SELECT 1 FROM volume_head WHERE epoch = ? AND claim = ?", epoch, claim).length === 0)
     throw new EpochLost();
 }
 
@@ -58,8 +76,8 @@ export type Amendment = Partial<Pick<Tenure, "timeoutMs" | "failures">> & { read
 
 /** Throws `EpochLost`. */
 export function amendTenure(run: Run, epoch: number, { timeoutMs, successor, failures }: Amendment): void {
-  if (run("SELECT 1 FROM volume WHERE epoch = ?", epoch).length === 0) throw new EpochLost();
+  if (run("SELECT 1 FROM volume_head WHERE epoch = ?", epoch).length === 0) throw new EpochLost();
   const changes =
     "timeout_ms = coalesce(?, timeout_ms), successor = coalesce(?, successor), failures = coalesce(?, failures)";
-  run(`UPDATE volume SET ${changes}`, timeoutMs ?? null, successor ?? null, failures ?? null);
+  run(`UPDATE volume_head SET ${changes}`, timeoutMs ?? null, successor ?? null, failures ?? null);
 }

@@ -24,6 +24,8 @@ const SIZE = 3;
 
 export interface ImportedFile extends Pick<Deployment, "inspect"> {
   readonly bytes: Uint8Array;
+  /** Only if the bytes are the state in a backup, and not a plain file. */
+  readonly slot?: number;
 }
 
 export interface ClusterOptions extends Pick<Deployment, "sizes" | "backups"> {
@@ -167,7 +169,10 @@ export class DatabaseCluster {
   /** With discovery, the file is imported on one machine, which the others join. Otherwise each imports it. */
   async #form(meanwhile: () => Promise<void>): Promise<void> {
     const { imported } = this.#options;
-    const source = imported && { ...sourceOf(imported.bytes, 1), database: { migrations: undefined } };
+    const source = imported && {
+      ...sourceOf(imported.bytes, imported.slot ?? 1),
+      ...(imported.slot === undefined && { database: { migrations: undefined } }),
+    };
     if (source && this.site.settings.discovers) await this.machine(1).restoreAlone(source);
     else for (const machine of this.#all) machine.restore = source ?? null;
     for (const machine of this.#all) machine.start();

@@ -14,7 +14,7 @@ import {
   STANDARD_PORT,
   sizeOf,
 } from "../../daemon/discovery-settings.js";
-import type { AllSettings, Given } from "../../daemon/settings.js";
+import type { AllSettings, Given, Setting } from "../../daemon/settings.js";
 import { planTls, type TlsPlan } from "../../daemon/tls-plan.js";
 import { type HostUrl, listenAddress, parseUrl, refuseWildcard } from "../../daemon/urls.js";
 import { UsageError } from "../../failures.js";
@@ -48,29 +48,15 @@ export function planServer(
   standIn?: StoredReplica,
 ): SqlPlan {
   const get = (name: string): Given => orStandard(settings, name);
-  const warnings = strayWarnings(environment);
+  const warnings = strayWarnings(environment, "synod sql serve", SQL_SETTINGS);
   const clientUrl = urlIn(get("listen-client-urls"));
   if (!clientUrl.isSecure && !isLoopback(clientUrl))
     warnings.push(
       `${clientUrl.text} has no TLS: anyone who can read the network traffic can see the token and the data`,
     );
   const metricsUrl = optionalUrl(settings, "listen-metrics-urls");
-  const dataDir = (settings.get("stand-in") ?? get("data-dir")).text;
-  if (dataDir === "" || dataDir === ":memory:")
-    throw new UsageError(`${get("data-dir").source} must name a directory`);
-  const backups = planBackups(settings, get, dataDir);
   const database: DatabaseOptions = {
-    dataDir,
-    ...clusterOptions(settings, standIn && standInOptions(settings, standIn)),
-    ...(backups && {
-      backups: {
-        to: backups.directory,
-        everyMs: backups.intervalMs,
-        keep: backups.keep,
-        ...(backups.logEveryMs && { logEveryMs: backups.logEveryMs }),
-        recipients: backups.recipients?.length ? backups.recipients : undefined,
-      },
-    }),
+    ...replicaOptions(settings, settings.get("stand-in") ?? get("data-dir"), standIn),
     busyTimeoutMs: millisecondsIn(get("busy-timeout")),
     idleTransactionMs: millisecondsIn(get("idle-transaction-timeout")),
     slowStatementMs: millisecondsIn(get("slow-statement-time")),
@@ -84,15 +70,44 @@ export function planServer(
     metricsUrl,
     maxStreams: streamsIn(get("max-streams")),
     drain: drainOf(settings),
-    tls: tlsOf(settings, clientUrl),
+    tls: tlsOf(settings, clientUrl, "--listen-client-urls"),
     warnings,
   };
 }
 
-function strayWarnings(environment: Environment): string[] {
-  const known = [...SQL_SETTINGS.map(({ name }) => name), ...CLIENT_SETTINGS];
+/** Where the replica keeps its data, how it finds the others, and its backups. */
+export function replicaOptions(
+  settings: AllSettings,
+  directory: Given,
+  standIn?: StoredReplica,
+): DatabaseOptions {
+  const dataDir = directory.text;
+  if (dataDir === "" || dataDir === ":memory:")
+    throw new UsageError(`${directory.source} must name a directory`);
+  const backups = planBackups(settings, (name) => orStandard(settings, name), dataDir);
+  return {
+    dataDir,
+    ...clusterOptions(settings, standIn && standInOptions(settings, standIn)),
+    ...(backups && {
+      backups: {
+        to: backups.directory,
+        everyMs: backups.intervalMs,
+        keep: backups.keep,
+        ...(backups.logEveryMs && { logEveryMs: backups.logEveryMs }),
+        recipients: backups.recipients?.length ? backups.recipients : undefined,
+      },
+    }),
+  };
+}
+
+export function strayWarnings(
+  environment: Environment,
+  command: string,
+  settings: readonly Setting[],
+): string[] {
+  const known = [...settings.map(({ name }) => name), ...CLIENT_SETTINGS];
   return strayVariables(environment, "SYNOD_", known).map(({ name, similar }) => {
-    const text = `${name} is not a setting of synod sql serve${similar === null ? "" : ` (did you mean ${similar}?)`}`;
+    const text = `${name} is not a setting of ${command}${similar === null ? "" : ` (did you mean ${similar}?)`}`;
     if (environment[name] && NEVER_IGNORED.test(name)) throw new UsageError(`${text}: unset it`);
     return `${text}, and is ignored`;
   });
@@ -127,12 +142,13 @@ function clusterOptions(
   };
 }
 
-function tlsOf(settings: AllSettings, clientUrl: HostUrl): TlsPlan {
+/** `flag` gives `clientUrl`, which is the port that `--cert-file` is for. */
+export function tlsOf(settings: AllSettings, clientUrl: HostUrl, flag: string): TlsPlan {
   const certificate = settings.get("cert-file") ?? settings.get("key-file");
   if (certificate !== undefined && !clientUrl.isSecure)
-    throw new UsageError(`${certificate.source} would not be used: give --listen-client-urls with https://`);
+    throw new UsageError(`${certificate.source} would not be used: give ${flag} with https://`);
   if (optionalUrl(settings, "listen-metrics-urls")?.isSecure && !clientUrl.isSecure)
-    throw new UsageError("--listen-metrics-urls can use https:// only if --listen-client-urls does");
+    throw new UsageError(`--listen-metrics-urls can use https:// only if ${flag} does`);
   if (clientUrl.isSecure) requirePair(settings, "", clientUrl.text);
   const ca = settings.get("peer-trusted-ca-file");
   if (ca !== undefined) requirePair(settings, "peer-", ca.source);
@@ -155,7 +171,7 @@ function advertisedUrl(settings: AllSettings, clientUrl: HostUrl): string | unde
   return url.text;
 }
 
-function optionalUrl(settings: AllSettings, name: string): HostUrl | undefined {
+export function optionalUrl(settings: AllSettings, name: string): HostUrl | undefined {
   const given = settings.get(name);
   return given && urlIn(given);
 }
@@ -176,7 +192,7 @@ function drainOf(settings: AllSettings): DrainTimes {
   };
 }
 
-function millisecondsIn({ text, source }: Given, leastMs = 1): number {
+export function millisecondsIn({ text, source }: Given, leastMs = 1): number {
   const ms = parseDuration(text);
   if (ms !== null && ms >= leastMs && ms <= MAX_TIMER_MS) return Math.round(ms);
   throw new UsageError(`${source} is "${text}"; use a duration from ${leastMs}ms to 596h, such as 30s`);

@@ -1,53 +1,32 @@
 // `synod sql serve`: runs one replica in this process until it stops, and says why it has.
 
 import { statSync } from "node:fs";
-import { hostname } from "node:os";
 import type { Logger } from "pino";
-import { isForeseen } from "../../../base/thrown.js";
 import { openServedDatabase, type ServedDatabase } from "../../../database/open-database.js";
 import { NodeClock } from "../../../library/node/node-clock.js";
-import { MemberRemoved } from "../../../library/replica/members/member-error.js";
 import type { PortToken } from "../../../sql/api/listen-options.js";
 import type { Port } from "../../../sql/api/port.js";
-import { CertificateError } from "../../../transport/tls/certificate-error.js";
-import { addCertificateMetrics } from "../../../transport/tls/certificate-metrics.js";
-import { makeExitCertain } from "../../daemon/certain-exit.js";
-import { ExpiryWatch } from "../../daemon/certificate-expiry.js";
-import { isJsonLog, logFormatOf, logLevelOf, printReady } from "../../daemon/log-output.js";
-import { logFailure, openLogger } from "../../daemon/logger.js";
+import { VOLUME_APPLICATION_ID } from "../../../volume/store/schema.js";
+import { printReady } from "../../daemon/log-output.js";
 import { listenForMonitors } from "../../daemon/monitor-port.js";
-import { openTls } from "../../daemon/open-tls.js";
-import { processRegistry } from "../../daemon/process-registry.js";
 import type { AllSettings } from "../../daemon/settings.js";
-import { stopAsked } from "../../daemon/signals.js";
-import { Systemd } from "../../daemon/systemd.js";
-import { CommandFailed, explained, REMOVED_STATUS, UsageError } from "../../failures.js";
-import { clientTokens, parseTokens, tokensIn } from "../token.js";
+import { CommandFailed, UsageError } from "../../failures.js";
+import { adminTokens, clientTokens, parseTokens } from "../token.js";
 import { planServer, type SqlPlan } from "./plan.js";
 import { listenForClients, type Tokens } from "./ports.js";
-import { orStandard } from "./settings.js";
+import { type Daemon, runDaemon } from "./run-daemon.js";
 import { readStandIn } from "./stand-in.js";
 import { followTokenFile } from "./token-file.js";
 
-export async function runServer(settings: AllSettings): Promise<void> {
-  const name = settings.get("name")?.text ?? hostname();
-  const logFormat = logFormatOf(settings.get("log-format"));
-  try {
-    const plan = planServer(settings, process.env, await readStandIn(settings));
-    const tokens = readTokens(settings);
-    const logger = await openLogger({
-      name,
-      logFormat,
-      logLevel: logLevelOf(orStandard(settings, "log-level")),
-    });
-    for (const text of plan.warnings) logger.warn({}, text);
-    await serve(plan, tokens, logger);
-    logger.info({}, "stopped");
-  } catch (error) {
-    const failure = failureOf(explained(error));
-    if (!isJsonLog(logFormat)) throw failure;
-    process.exitCode = logFailure(name, [], failure);
-  }
+export function runServer(settings: AllSettings): Promise<void> {
+  return runDaemon(
+    settings,
+    async () => ({
+      ...planServer(settings, process.env, await readStandIn(settings)),
+      tokens: readTokens(settings),
+    }),
+    (plan, daemon) => serve(plan, plan.tokens, daemon),
+  );
 }
 
 interface GivenTokens extends Tokens {
@@ -57,10 +36,7 @@ interface GivenTokens extends Tokens {
 
 function readTokens(settings: AllSettings): GivenTokens {
   const clientFile = settings.get("token-file")?.text;
-  const given = tokensIn(settings.get("admin-token-file")?.text, "SYNOD_ADMIN_TOKEN");
-  if (given.some(({ isReadOnly }) => isReadOnly))
-    throw new UsageError("an admin token cannot be read-only: list read-only tokens with the client tokens");
-  const admins = given.map(({ token }) => token);
+  const admins = adminTokens(settings.get("admin-token-file")?.text);
   const { tokens, text } = clientTokens(clientFile);
   return { clientFile, clientText: text, admins, clients: apartFrom(admins, tokens) };
 }
@@ -92,19 +68,15 @@ function followTokens(
   });
 }
 
-async function serve(plan: SqlPlan, tokens: GivenTokens, logger: Logger): Promise<void> {
-  const stop = stopAsked();
-  await makeExitCertain().catch((error) => logger.debug({ error }, "cannot exit without Node.js's cleanup"));
-  const systemd = new Systemd(process.env.NOTIFY_SOCKET, (text) => logger.warn({}, text));
-  const { clients, peers } = await openTls(plan.tls, logger);
-  const metrics = processRegistry();
-  const expiry = await ExpiryWatch.start({ clients, peers }, logger).catch((error: unknown) => {
-    throw error instanceof CertificateError ? new CommandFailed(error.message) : error;
-  });
-  addCertificateMetrics(metrics, () => expiry.check());
+async function serve(plan: SqlPlan, tokens: GivenTokens, daemon: Daemon): Promise<void> {
+  const { logger, stop, systemd, clients, peers, metrics } = daemon;
   const database = openServedDatabase({ ...plan.database, tls: peers, logger, metrics });
   const run = async (): Promise<never> => {
     await database.ready();
+    if ((await database.applicationId()) === VOLUME_APPLICATION_ID)
+      throw new CommandFailed(
+        "this database is a volume, which SQL must not change: start it with synod run, or use another data directory and secret",
+      );
     logger.info({}, "ready to serve client requests");
     printReady(`the database is served at ${plan.clientUrl.text}`);
     void systemd.ready();
@@ -136,13 +108,4 @@ async function serve(plan: SqlPlan, tokens: GivenTokens, logger: Logger): Promis
   } finally {
     await database.close();
   }
-}
-
-function failureOf(error: unknown): unknown {
-  if (error instanceof MemberRemoved)
-    return new CommandFailed(
-      "this replica was removed from the cluster: to bring it back, start it with an empty data directory",
-      REMOVED_STATUS,
-    );
-  return isForeseen(error) ? new CommandFailed(error.message) : error;
 }

@@ -1,6 +1,7 @@
 // The settings of `synod sql serve`. Those that `synod serve` has too have the same names and variables.
 
-import type { Command } from "commander";
+import { type Command, Option } from "commander";
+import { joinRecipients } from "../../daemon/backup-settings.js";
 import { type AllSettings, type Given, type Setting, setting, variablesOf } from "../../daemon/settings.js";
 import { SHARED_SETTINGS, type SharedName } from "../../daemon/shared-settings.js";
 
@@ -87,6 +88,12 @@ export const SQL_SETTINGS: readonly Setting[] = [
   shared("log-format"),
 ];
 
+export function optionOf({ name, placeholder, description, standard }: Setting): Option {
+  const suffix = standard === "" ? "" : ` (default: ${standard})`;
+  const option = new Option(`--${name} <${placeholder}>`, description + suffix);
+  return name === "backup-recipient" ? option.argParser<string>(joinRecipients) : option;
+}
+
 /** The command's flags, and the variables for those that are missing. */
 export function givenSettings(command: Command): AllSettings {
   const settings = variablesOf(
@@ -103,10 +110,10 @@ export function givenSettings(command: Command): AllSettings {
   return settings;
 }
 
-export function orStandard(settings: AllSettings, name: string): Given {
+export function orStandard(settings: AllSettings, name: string, known = SQL_SETTINGS): Given {
   return (
     settings.get(name) ?? {
-      text: SQL_SETTINGS.find((one) => one.name === name)!.standard,
+      text: known.find((one) => one.name === name)!.standard,
       source: `--${name}`,
     }
   );

@@ -4,6 +4,7 @@
 import { assert } from "../../../base/assert.js";
 import { inTime } from "../../../base/wait.js";
 import { type Administered, withAdminPort } from "../../../library/for-products/admin.js";
+import { nullIfBusy, Unavailable } from "../../../library/for-products/errors.js";
 import { type EmbeddedParts, embed } from "../../../library/for-products/replicas.js";
 import {
   type ChannelEnd,
@@ -15,6 +16,8 @@ import {
 import { queueMicrotask } from "../../../runtime/timers.js";
 import type { ServiceLimits } from "../../../sql/hrana/service.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
+import { SqlTopic } from "../../../sql/writers/topics.js";
+import { applicationIdIn } from "../../blocks/blocks.js";
 import type { CallsToProgram, Refreshed, ReplicaCalls } from "../../border/calls.js";
 import type { SharedState } from "../../border/shared-state.js";
 import { type PageReplica, storeOf } from "../pages/machine.js";
@@ -105,6 +108,13 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
   const calls: ReplicaCalls = {
     ...control.calls,
     ...sync.calls,
+    ...administered.agent,
+    applicationId: () => applicationIdOf(context),
+    async askSupervisor(member, question) {
+      const { id, connected } = replica.status();
+      if (member !== id && !connected.includes(member)) return null;
+      return replica.askMember(member, SqlTopic.supervisor, question).catch(nullIfBusy);
+    },
     commit: (id, sealed) => running.add(sync.calls.commit(id, sealed)),
     commitPiece: (id, piece) => running.add(sync.calls.commitPiece(id, piece)),
     connect: (id, values) => void connections.set(id, new ServedConnection(sessions.connect(values))),
@@ -168,8 +178,27 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     },
     afterDelivery: () => shared.ring(),
   });
+  replica.answerQuestions(async (question) => {
+    // B1: each question would leave another request in the program's queue.
+    if (context.isProgramHung) throw new Unavailable("the program's event loop is blocked");
+    return port.ask("answerSupervisor", question);
+  }, SqlTopic.supervisor);
   control.start(port);
   return { program: port, administered };
+}
+
+function applicationIdOf({ pages, hasState, replica }: Context): number {
+  if (!hasState || pages.current.size === 0) return 0;
+  const snapshot = pages.pin();
+  try {
+    return applicationIdIn(pages.readBlock(snapshot, 0));
+  } catch (error) {
+    // Damage stops the replica, and that is the failure to report.
+    if (replica.isOpen) throw error;
+    return 0;
+  } finally {
+    pages.release(snapshot);
+  }
 }
 
 async function refresh(context: Context, needsAccess: boolean): Promise<Refreshed> {

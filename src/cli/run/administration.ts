@@ -1,0 +1,71 @@
+// The admin port and the metrics port of a supervisor. Unlike those of a database, they are served in the supervisor's
+// thread, so one that is stuck fails its probes.
+import { scrape } from "../../library/admin/admin-options.js";
+import type { Administered } from "../../library/admin/administered.js";
+import { Refusal } from "../../library/admin/commands.js";
+import { listenForAdmin } from "../../library/admin/listener.js";
+import type { PeerDatabase } from "../../volume/ownership/peers.js";
+import type { SupervisorPorts } from "../../volume/ownership/ports.js";
+import { askBriefly, SwitchoverFailed, switchOver } from "../../volume/ownership/switchover.js";
+import { listenForMonitors } from "../daemon/monitor-port.js";
+import type { AllSettings } from "../daemon/settings.js";
+import { listenHost } from "../daemon/urls.js";
+import type { Daemon } from "../sql/server/run-daemon.js";
+import type { RunPlan } from "./plan.js";
+
+export interface Supervised {
+  readonly database: Administered["control"] & PeerDatabase;
+  /** It is null until the replica is ready. */
+  ports: SupervisorPorts | null;
+  isStopping: boolean;
+}
+
+/** The ports stay open until the process exits. */
+export async function openAdminPorts(
+  supervised: Supervised,
+  { admin, metricsUrl }: RunPlan,
+  settings: AllSettings,
+  daemon: Daemon,
+): Promise<void> {
+  const administered = administeredOf(supervised, daemon);
+  if (metricsUrl !== undefined)
+    await listenForMonitors(administered, metricsUrl, daemon.clients?.credentials);
+  if (admin === null) return;
+  const { url, token: authToken } = admin;
+  const tls = url.isSecure
+    ? { cert: settings.get("cert-file")!.text, key: settings.get("key-file")!.text }
+    : undefined;
+  await listenForAdmin(
+    { host: listenHost(url), port: url.port, authToken, tls },
+    administered,
+    () => supervised.isStopping,
+  );
+}
+
+function administeredOf(supervised: Supervised, { logger, metrics }: Daemon): Administered {
+  const { database } = supervised;
+  const survey: Administered["agent"]["survey"] = async () => {
+    const { ports } = supervised;
+    const asked = new Map(
+      database.members().map(({ id }) => [id, ports && askBriefly(ports, id, { kind: "report" })]),
+    );
+    // Both kinds of report are awaited side by side.
+    const [members] = await Promise.all([database.agent.survey(), ...asked.values()]);
+    return Promise.all(
+      members.map(async (member) => ({ ...member, command: (await asked.get(member.id)) ?? null })),
+    );
+  };
+  return {
+    control: database,
+    agent: { ...database.agent, survey },
+    logger,
+    isStopping: () => supervised.isStopping,
+    metrics: () => scrape(metrics),
+    async switchOver(member) {
+      if (supervised.ports === null) throw new Refusal(503, "this replica is not ready: ask another one");
+      await switchOver(supervised.ports, member).catch((error: unknown) => {
+        throw error instanceof SwitchoverFailed ? new Refusal(409, error.message) : error;
+      });
+    },
+  };
+}

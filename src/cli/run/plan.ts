@@ -1,0 +1,136 @@
+// Checks the settings of `synod run`, and turns them into options. It changes nothing on the machine.
+import { isIP } from "node:net";
+import { type HostPort, hostPortText, isLoopback, parseHostPort } from "../../base/host-port.js";
+import type { DatabaseOptions } from "../../database/program/api.js";
+import type { Forward } from "../../volume/forward/forwarder.js";
+import type { AllSettings, Given } from "../daemon/settings.js";
+import type { TlsPlan } from "../daemon/tls-plan.js";
+import { type HostUrl, isSameSocket, listenHost, parseUrl } from "../daemon/urls.js";
+import { UsageError } from "../failures.js";
+import { splitList } from "../format/lists.js";
+import { millisecondsIn, optionalUrl, replicaOptions, strayWarnings, tlsOf } from "../sql/server/plan.js";
+import { orStandard } from "../sql/server/settings.js";
+import { adminTokens } from "../sql/token.js";
+import { type Launch, planLaunch } from "./launch.js";
+import { checkPlaces, realPlace } from "./places.js";
+import { RUN_SETTINGS } from "./settings.js";
+
+/** An election takes up to about a second, and must not cost the owner its lease. */
+const MIN_FAILOVER_TIMEOUT_MS = 1000;
+const FORWARD_EXAMPLE = "0.0.0.0:8080=127.0.0.1:3000";
+/** It stands in for the admin port, if there is none. */
+const PLAIN_URL = parseUrl("http://localhost:1", "");
+
+export interface RunPlan {
+  readonly database: DatabaseOptions;
+  /** Absolute, and without links. */
+  readonly volume: string;
+  readonly forwards: readonly Forward[];
+  readonly launch: Launch;
+  readonly failoverTimeoutMs: number;
+  readonly shutdownTimeoutMs: number;
+  /** It is null for a lone replica, or without forwarded ports. */
+  readonly relay: HostPort | null;
+  readonly admin: { readonly url: HostUrl; readonly token: string } | null;
+  readonly metricsUrl: HostUrl | undefined;
+  readonly tls: TlsPlan;
+  readonly warnings: readonly string[];
+}
+
+/** Throws `UsageError` or `CommandFailed`. */
+export function planRun(settings: AllSettings, words: readonly string[]): RunPlan {
+  const get = (name: string): Given => orStandard(settings, name, RUN_SETTINGS);
+  const warnings = strayWarnings(process.env, "synod run", RUN_SETTINGS);
+  if (get("volume").text === "")
+    throw new UsageError("--volume is missing: name the directory in which the program keeps its files");
+  if (words.length === 0 || words[0] === "")
+    throw new UsageError("the command is missing: put it after --, as in -- npm start");
+  const volume = realPlace(get("volume").text);
+  const database = replicaOptions(settings, get("data-dir"));
+  checkPlaces(volume, settings, database);
+  const forwards = forwardsIn(settings.get("forward"));
+  if (forwards.length === 0)
+    warnings.push(
+      "without --forward, the command's clients may be told of changes that it has not synced, and a failure can lose the last of those",
+    );
+  const admin = adminOf(settings);
+  if (admin !== null && !admin.url.isSecure && !isLoopback(admin.url))
+    warnings.push(
+      `${admin.url.text} has no TLS: anyone who can read the network traffic can see the admin token and backups`,
+    );
+  return {
+    database,
+    volume,
+    forwards,
+    launch: planLaunch(words, volume, settings, warnings),
+    failoverTimeoutMs: millisecondsIn(get("failover-timeout"), MIN_FAILOVER_TIMEOUT_MS),
+    shutdownTimeoutMs: millisecondsIn(get("shutdown-timeout"), 0),
+    relay: relayOf(settings.get("relay-port"), database, forwards),
+    admin,
+    metricsUrl: optionalUrl(settings, "listen-metrics-urls"),
+    tls: tlsOf(settings, admin?.url ?? PLAIN_URL, "--listen-admin-urls"),
+    warnings,
+  };
+}
+
+function forwardsIn(given: Given | undefined): Forward[] {
+  if (given === undefined) return [];
+  const { text, source } = given;
+  const pairs = splitList(text).map((part) => {
+    const [listen, target, ...more] = part.split("=").map(parseHostPort);
+    if (!listen?.port || !target?.port || more.length > 0)
+      throw new UsageError(
+        `${source}: "${part}" must be two addresses with their ports, as in ${FORWARD_EXAMPLE}: first that for clients, and then the command's own`,
+      );
+    if (target.host !== "localhost" && isIP(target.host) === 0)
+      throw new UsageError(
+        `${source}: the command runs on this machine, so give 127.0.0.1 or another IP address for "${target.host}"`,
+      );
+    return {
+      listen: { ...listen, text: part, isSecure: false },
+      target: { ...target, text: part, isSecure: false },
+    };
+  });
+  if (pairs.length === 0)
+    throw new UsageError(`${source} is empty: give two addresses, as in ${FORWARD_EXAMPLE}`);
+  for (const { target } of pairs) {
+    if (!pairs.some(({ listen }) => isSameSocket(listen, target))) continue;
+    throw new UsageError(
+      `${source}: Synod and the command cannot both listen at ${hostPortText(target)}: give the command a port of its own, as in ${FORWARD_EXAMPLE}`,
+    );
+  }
+  return pairs.map(({ listen, target: { host, port } }) => ({
+    listen: { host: listenHost(listen), port: listen.port },
+    target: { host, port },
+  }));
+}
+
+function relayOf(
+  given: Given | undefined,
+  database: DatabaseOptions,
+  forwards: readonly Forward[],
+): HostPort | null {
+  if (database.discover === undefined || forwards.length === 0) {
+    if (given === undefined) return null;
+    throw new UsageError(`${given.source} would not be used: it needs --discover and --forward`);
+  }
+  const host = parseHostPort(database.listen ?? database.address ?? "")?.host ?? "0.0.0.0";
+  if (given === undefined) return { host, port: 0 };
+  const port = parseHostPort(`host:${given.text}`)?.port;
+  if (!port) throw new UsageError(`${given.source} is "${given.text}"; use a number from 1 to 65535`);
+  return { host, port };
+}
+
+function adminOf(settings: AllSettings): RunPlan["admin"] {
+  const url = optionalUrl(settings, "listen-admin-urls");
+  const file = settings.get("admin-token-file");
+  if (url === undefined && file !== undefined)
+    throw new UsageError(`${file.source} would not be used: give --listen-admin-urls`);
+  if (url === undefined) return null;
+  const [token, ...more] = adminTokens(file?.text);
+  if (token === undefined || more.length > 0)
+    throw new UsageError(
+      '--listen-admin-urls needs one token, in SYNOD_ADMIN_TOKEN or --admin-token-file: generate it with "openssl rand -hex 16"',
+    );
+  return { url, token };
+}

@@ -1,0 +1,39 @@
+// The settings of `synod run`. Those of the cluster and its backups are the same as for `synod sql serve`.
+import { type Setting, setting } from "../daemon/settings.js";
+import { SQL_SETTINGS } from "../sql/server/settings.js";
+
+export const STANDARD_DATA_DIR = "volume.synod";
+
+const OF_A_REPLICA =
+  /^(?:discover|cluster-size|replace-after|name|listen-metrics-urls|admin-token-file|backup-.*|log-.*|.*peer-.*)$/;
+
+export const RUN_SETTINGS: readonly Setting[] = [
+  setting("volume", "dir", "where the replicated directory is mounted; required"),
+  setting(
+    "forward",
+    "listen=target",
+    "a port for clients and the command's own, as 0.0.0.0:8080=127.0.0.1:3000; can be repeated",
+  ),
+  setting("data-dir", "dir", "data directory, outside the volume", STANDARD_DATA_DIR),
+  setting("user", "name", "as root: run the command as this user, or as user:group"),
+  setting(
+    "failover-timeout",
+    "duration",
+    "how long the command may run without hearing from a majority",
+    "5s",
+  ),
+  setting("shutdown-timeout", "duration", "how long the command has to end after SIGTERM", "10s"),
+  setting(
+    "relay-port",
+    "port",
+    "port at which the other replicas pass on their clients (default: a free one)",
+  ),
+  setting("listen-admin-urls", "url", "URL for synod admin, the status page, health checks and metrics"),
+  setting(
+    "cert-file",
+    "file",
+    "certificate of the admin port, with its intermediate CAs; required for https://",
+  ),
+  setting("key-file", "file", "private key of --cert-file"),
+  ...SQL_SETTINGS.filter(({ name }) => OF_A_REPLICA.test(name)),
+];

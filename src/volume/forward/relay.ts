@@ -1,0 +1,147 @@
+// Carries a client's connection from a standby to the owner, over TLS with the peers' credentials. The standby sends a
+// hello, and nothing else until the owner has reached the command, so no byte of a client is ever relayed twice.
+import { type AddressInfo, createServer, type Server, type Socket } from "node:net";
+import { type HostPort, plainAddress } from "../../base/host-port.js";
+import { listenAt } from "../../library/for-products/files.js";
+import { SecureLinks, worded } from "../../library/for-products/links.js";
+import type { PeerTls } from "../../transport/tls/peer-tls.js";
+import type { Client } from "./splice.js";
+
+const HANDSHAKE_MS = 5000;
+const HELLO_BYTES = 256;
+export const KEEP_ALIVE_MS = 30_000;
+
+/** JSON, padded with spaces. It travels between releases, so fields can only be added. */
+export interface Hello {
+  /** That of the owner's epoch, so the clone of a cluster never reaches the original. */
+  readonly claim: string;
+  /** Of the `--forward`. */
+  readonly position: number;
+  readonly isRemote: boolean;
+  /** The standby has no client, and only tries the way. */
+  readonly isProbe: boolean;
+}
+
+/** One byte. A supervisor that does not have that claim, or loses it, closes the connection instead. */
+export const Reply = { accepted: 1, noSuchForward: 2 } as const;
+
+export interface RelayOptions {
+  readonly place: HostPort;
+  readonly tls: PeerTls;
+  readonly maxConnections: number;
+  warn(text: string): void;
+}
+
+export class Relay {
+  readonly #server: Server = createServer({
+    allowHalfOpen: true,
+    noDelay: true,
+    keepAlive: true,
+    keepAliveInitialDelay: KEEP_ALIVE_MS,
+  });
+  /** By their origin. Only the socket beneath TLS can be reset. */
+  readonly #accepted = new Map<string, Socket>();
+  #links!: SecureLinks;
+  onHello = (client: Client, _hello: Hello): void => client.reset();
+
+  /** Rejects with `ListenError`. */
+  static async open({ place, tls, maxConnections, warn }: RelayOptions): Promise<Relay> {
+    const relay = new Relay();
+    relay.#links = await SecureLinks.open({
+      tls,
+      handshakeMs: HANDSHAKE_MS,
+      tell: (words) => warn(`on the relay port: ${worded(words)}`),
+      onConnection: (socket, fault) => void (fault === null ? relay.#greet(socket) : socket.destroy()),
+    });
+    relay.#server.maxConnections = maxConnections;
+    relay.#server.on("connection", (socket) => relay.#accept(socket));
+    await listenAt(relay.#server, { ...place, isDualStack: true }, "relayed connections");
+    relay.#server.on("error", ({ message }) => warn(`the relay port cannot accept a connection: ${message}`));
+    return relay;
+  }
+
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
+  /** `reply` resolves with the owner's, with null if it has closed the connection, or with what has gone wrong. */
+  dial(
+    owner: HostPort & { readonly member: number },
+    hello: Hello,
+  ): { readonly socket: Socket; readonly reply: Promise<number | null | Error> } {
+    const { member, host, port } = owner;
+    const options = {
+      host,
+      port,
+      allowHalfOpen: true,
+      noDelay: true,
+      keepAlive: true,
+      keepAliveInitialDelay: KEEP_ALIVE_MS,
+    };
+    const socket = this.#links.connect(member, options, (fault) => {
+      if (fault === null) socket.setTimeout(0).write(JSON.stringify(hello).padEnd(HELLO_BYTES));
+      else socket.destroy(new Error(fault));
+    });
+    socket.setTimeout(HANDSHAKE_MS, () => socket.destroy(new Error("there is no answer")));
+    let failure: Error | null = null;
+    socket.on("error", (error) => {
+      failure = error;
+    });
+    return { socket, reply: readBytes(socket, 1).then((bytes) => bytes?.[0] ?? failure) };
+  }
+
+  close(): void {
+    this.#server.close();
+    this.#links.close();
+  }
+
+  #accept(socket: Socket): void {
+    const origin = originOf(socket);
+    this.#accepted.set(origin, socket);
+    socket.once("close", () => this.#accepted.get(origin) === socket && this.#accepted.delete(origin));
+    this.#links.accept(socket);
+  }
+
+  async #greet(socket: Socket): Promise<void> {
+    const beneath = this.#accepted.get(originOf(socket));
+    socket.setTimeout(HANDSHAKE_MS, () => socket.destroy());
+    const hello = parseHello(await readBytes(socket, HELLO_BYTES));
+    if (hello === null || beneath === undefined) return void socket.destroy();
+    socket.setTimeout(0);
+    const reset = (): void => void (beneath.destroyed || beneath.resetAndDestroy());
+    this.onHello(
+      { socket, arrivedAt: plainAddress(socket.localAddress), isRemote: hello.isRemote, reset },
+      hello,
+    );
+  }
+}
+
+function originOf({ remoteAddress, remotePort, localAddress }: Socket): string {
+  return `${remoteAddress} ${remotePort} ${localAddress}`;
+}
+
+/** A replica that was given this port for a peer's has the right certificate, but sends something else. */
+function parseHello(bytes: Buffer | null): Hello | null {
+  try {
+    return JSON.parse(bytes?.toString() ?? "null");
+  } catch {
+    return null;
+  }
+}
+
+/** Leaves what follows unread. If the stream ends first, it closes the socket, and resolves with null. */
+function readBytes(socket: Socket, length: number): Promise<Buffer | null> {
+  return new Promise((resolve) => {
+    const settle = (bytes: Buffer | null): void => {
+      socket.off("readable", onReadable).off("end", onEnd).off("close", onEnd);
+      if (bytes === null) socket.destroy();
+      resolve(bytes);
+    };
+    const onEnd = (): void => settle(null);
+    const onReadable = (): void => {
+      const bytes: Buffer | null = socket.read(length);
+      if (bytes !== null) settle(bytes.length === length ? bytes : null);
+    };
+    socket.on("readable", onReadable).on("end", onEnd).on("close", onEnd);
+  });
+}

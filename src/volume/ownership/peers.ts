@@ -1,0 +1,72 @@
+// The other supervisors, as one of them reaches them through its replica. Questions and answers are JSON. They travel
+// between releases, so their meaning must stay, and a question of an unknown kind gets null.
+import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
+import type { ReplicatedDatabase } from "../../database/index.js";
+import type { SupervisorCalls } from "../../database/program/supervisor-calls.js";
+import type { CommandReport } from "../../library/for-products/admin.js";
+import { nullIfBusy } from "../../library/for-products/errors.js";
+
+export interface Answers {
+  /** What it knows of the owner (M7). */
+  readonly watch: "isOwner" | "hasHeard" | "missesOwner";
+  readonly report: CommandReport;
+  /** Whether it would take the volume now, if that were released to it. */
+  readonly canOwn: boolean;
+  /** It is to release the volume to `successor`. False if it is not the owner. */
+  readonly leave: boolean;
+}
+
+export type Question =
+  | { readonly kind: "watch" }
+  | { readonly kind: "report" }
+  | { readonly kind: "canOwn" }
+  | { readonly kind: "leave"; readonly successor: number };
+
+export type PeerDatabase = Pick<ReplicatedDatabase, "status" | "members" | "catchUp"> & SupervisorCalls;
+
+/** Make it when the replica is ready, because discovery gives it its id only then. */
+export class Peers {
+  readonly #database: PeerDatabase;
+  readonly self: number;
+
+  constructor(database: PeerDatabase) {
+    this.#database = database;
+    this.self = database.status().id;
+  }
+
+  members(): ReturnType<PeerDatabase["members"]> {
+    return this.#database.members();
+  }
+
+  /** Resolves with null if that member's supervisor does not answer. */
+  async ask<Asked extends Question>(member: number, question: Asked): Promise<Answers[Asked["kind"]] | null> {
+    const answer = await this.#database.askSupervisor(member, encodeUtf8(JSON.stringify(question)));
+    return answer && JSON.parse(decodeUtf8(answer) ?? "null");
+  }
+
+  answerWith(answer: (question: Question) => Answers[keyof Answers] | null): void {
+    this.#database.answerSupervisors((question) =>
+      encodeUtf8(JSON.stringify(answer(JSON.parse(decodeUtf8(question) ?? "")))),
+    );
+  }
+
+  /** Resolves with whether this replica now has all that was committed before the call. */
+  async catchUp(): Promise<boolean> {
+    return (await this.#database.catchUp().catch(nullIfBusy)) !== null;
+  }
+
+  /** Whether this replica could lead, but another one does. */
+  get isFollower(): boolean {
+    const { leader } = this.#database.status();
+    return (
+      leader !== 0 &&
+      leader !== this.self &&
+      this.members().some(({ id, isVoter }) => id === this.self && isVoter)
+    );
+  }
+
+  /** It may come to nothing. */
+  async askToLead(): Promise<void> {
+    await this.#database.agent.moveLeader(this.self).catch(nullIfBusy);
+  }
+}

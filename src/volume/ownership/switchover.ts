@@ -1,0 +1,49 @@
+// Moves the command to another member, for an operator who may ask any supervisor.
+import { inTime, sleep } from "../../base/wait.js";
+import type { Answers, Question } from "./peers.js";
+import type { SupervisorPorts } from "./ports.js";
+
+const ANSWER_TIMEOUT_MS = 750;
+const POLL_MS = 25;
+
+type Ports = Pick<SupervisorPorts, "clock" | "peers" | "settings">;
+
+/** The message says whether the command has been stopped. */
+export class SwitchoverFailed extends Error {}
+
+/** A supervisor that is stuck must not hold up an operator. */
+export function askBriefly<Asked extends Question>(
+  { clock, peers }: Ports,
+  member: number,
+  question: Asked,
+): Promise<Answers[Asked["kind"]] | null> {
+  return inTime(clock, ANSWER_TIMEOUT_MS, peers.ask(member, question));
+}
+
+/** Resolves when the command has started on `successor`. */
+export async function switchOver(ports: Ports, successor: number): Promise<void> {
+  const { clock, peers, settings } = ports;
+  const isRunningThere = async (): Promise<boolean> =>
+    (await askBriefly(ports, successor, { kind: "report" }))?.state === "running";
+  if (await isRunningThere()) return;
+  if ((await askBriefly(ports, successor, { kind: "canOwn" })) !== true)
+    throw new SwitchoverFailed(
+      "that replica is down, stopping or catching up, so the command stays where it is: wait until it is ready, or choose another one",
+    );
+  const others = peers.members().filter(({ id }) => id !== successor);
+  const answers = await Promise.all(
+    others.map(({ id }) => askBriefly(ports, id, { kind: "leave", successor })),
+  );
+  if (!answers.includes(true))
+    throw new SwitchoverFailed(
+      "no other replica has answered that it runs the command: look at the status, and try again",
+    );
+  const deadline = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
+  while (!(await isRunningThere())) {
+    if (clock.now() >= deadline)
+      throw new SwitchoverFailed(
+        "the command was told to stop, but does not run on that replica yet: look at the status, and at that replica's log",
+      );
+    await sleep(clock, POLL_MS);
+  }
+}

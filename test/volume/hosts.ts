@@ -1,0 +1,174 @@
+// Three supervisors, each in a network namespace of its own, on a switch that only this process's namespace is also on.
+// The namespaces and their links vanish with the processes that hold them. It needs root, FUSE and iproute2.
+import { execFileSync } from "node:child_process";
+import { chmodSync } from "node:fs";
+import { join } from "node:path";
+import { PROGRAM } from "../support/checkout.js";
+import { freePorts } from "../support/free-port.js";
+import { type Running, start } from "../support/process.js";
+import { scratchFolder } from "../support/scratch-folder.js";
+import { until } from "../support/until.js";
+import { synod } from "./lone.js";
+
+export const HOSTS = [1, 2, 3] as const;
+/** Each host has these ports to itself. */
+export const Port = { peer: 2380, relay: 2381, admin: 9100, forwarded: 8080, command: 3000 } as const;
+const ENV = { SYNOD_PEER_SECRET: "s".repeat(32), SYNOD_ADMIN_TOKEN: "a".repeat(32) };
+
+export interface Deployment {
+  readonly flags?: readonly string[];
+  /** A script for bash, which runs in the volume. */
+  readonly script: string;
+}
+
+export class Hosts {
+  readonly folder = scratchFolder();
+  /** Every host has the same path, in a mount namespace of its own. */
+  readonly volume = join(this.folder, "volume");
+  readonly #supervisors = new Map<number, Running>();
+  readonly #logs: Running[] = [];
+  /** The first is that of the switch. */
+  readonly #holders: Running[] = [];
+  #network = 0;
+  deployment: Deployment;
+
+  constructor(deployment: Deployment) {
+    this.deployment = deployment;
+    chmodSync(this.folder, 0o755);
+  }
+
+  /** Each network has eight addresses of 198.18.0.0/15, which is reserved for tests. */
+  address(host: number): string {
+    const number = this.#network * 8 + host;
+    return [198, 18 + (number >> 16), (number >> 8) & 255, number & 255].join(".");
+  }
+
+  async connect(): Promise<void> {
+    // No other test has these numbers meanwhile.
+    this.#network = await freePorts([0, 16_384]);
+    for (let i = 0; i <= HOSTS.length; i += 1) {
+      // It ends with its input, and so with this process.
+      this.#holders.push(
+        start("unshare", ["--net", "--mount", "sh", "-c", "echo ready; exec cat"], { input: "" }),
+      );
+      await this.#holders[i]!.line("ready");
+    }
+    const own = `synod${this.#network}`;
+    this.ip(0, "link add switch up type bridge");
+    for (const host of [...HOSTS, 4]) {
+      const [name, pid] = host === 4 ? [own, process.pid] : ["eth0", this.#holders[host]!.pid];
+      this.ip(0, `link add port${host} up master switch type veth peer name ${name} netns ${pid}`);
+      this.ip(host, `address add ${this.address(host)}/29 dev ${name}`, `link set ${name} up`);
+    }
+    for (const host of HOSTS) this.ip(host, "link set lo up");
+  }
+
+  /** Host 0 is the switch, and 4 is this process. */
+  ip(host: number, ...commands: string[]): void {
+    const pid = this.#holders[host]?.pid ?? process.pid;
+    execFileSync("nsenter", ["--net", "--target", String(pid), "ip", "-batch", "-"], {
+      input: commands.join("\n"),
+    });
+  }
+
+  /** The arguments of `nsenter` that run a program on a host. */
+  on(host: number, ...words: string[]): string[] {
+    return ["--net", "--mount", "--target", String(this.#holders[host]!.pid), ...words];
+  }
+
+  dataDir(host: number): string {
+    return join(this.folder, `data-${host}`);
+  }
+
+  start(host: number, moreFlags: readonly string[] = []): Running {
+    const { flags = [], script } = this.deployment;
+    const args = [
+      ...["run", "--name", `h${host}`, "--volume", this.volume, "--data-dir", this.dataDir(host)],
+      ...["--discover", HOSTS.map((each) => this.address(each)).join(), "--cluster-size", "3"],
+      ...[
+        "--forward",
+        `0.0.0.0:${Port.forwarded}=127.0.0.1:${Port.command}`,
+        "--relay-port",
+        String(Port.relay),
+      ],
+      ...["--listen-admin-urls", `http://0.0.0.0:${Port.admin}`, ...flags, ...moreFlags],
+      ...["--", "bash", "-euc", `cd "$0"; ${script}`, this.volume],
+    ];
+    const running = start("nsenter", this.on(host, process.execPath, PROGRAM, ...args), {
+      env: { ...ENV, HOST: String(host) },
+    });
+    this.#supervisors.set(host, running);
+    this.#logs.push(running);
+    return running;
+  }
+
+  supervisor(host: number): Running {
+    return this.#supervisors.get(host)!;
+  }
+
+  /** Cuts a host off from the other two, but not from clients. Returns the function that ends this. */
+  isolate(host: number): () => void {
+    const routes = (verb: string): string[] =>
+      HOSTS.filter((other) => other !== host).map(
+        (other) => `route ${verb} blackhole ${this.address(other)}`,
+      );
+    this.ip(host, ...routes("add"));
+    return () => this.ip(host, ...routes("delete"));
+  }
+
+  admin(host: number, ...words: string[]): ReturnType<typeof synod> {
+    return synod(["admin", `http://${this.address(host)}:${Port.admin}`, ...words], { env: ENV });
+  }
+
+  /** The text of an admin route, or null unless it succeeds. */
+  async get(host: number, path: string): Promise<string | null> {
+    const headers = { authorization: `Bearer ${ENV.SYNOD_ADMIN_TOKEN}` };
+    return fetch(`http://${this.address(host)}:${Port.admin}${path}`, {
+      headers,
+      signal: AbortSignal.timeout(3000),
+    })
+      .then((response) => (response.ok ? response.text() : null))
+      .catch(() => null);
+  }
+
+  until<T>(probe: () => T | Promise<T>): ReturnType<typeof until<T>> {
+    return until(probe, () => this.logs, { timeoutMs: 120_000, everyMs: 200 });
+  }
+
+  /** Waits until the command runs on one of these hosts, and returns that. */
+  owner(among: readonly number[] = HOSTS): Promise<number> {
+    return this.until(async () => {
+      for (const host of among)
+        if ((await this.get(host, "/metrics"))?.includes("\nsynod_volume_command_running 1")) return host;
+      return null;
+    });
+  }
+
+  /** Waits until all three are ready, and any one may fail. */
+  async untilSound(): Promise<void> {
+    for (const host of HOSTS)
+      await this.until(
+        async () =>
+          (await this.get(host, "/readyz")) !== null &&
+          JSON.parse((await this.get(host, "/status")) ?? "{}").toleratedFailures === 1,
+      );
+  }
+
+  get logs(): string {
+    return this.#logs.map(({ lines }) => lines.slice(-40).join("\n")).join("\n\n");
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([...this.#logs, ...this.#holders].map((running) => running.stop()));
+  }
+}
+
+export async function withHosts(deployment: Deployment, use: (hosts: Hosts) => Promise<void>): Promise<void> {
+  const hosts = new Hosts(deployment);
+  try {
+    await hosts.connect();
+    await use(hosts);
+  } finally {
+    await hosts.close();
+  }
+}
