@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { test } from "node:test";
+import { TOURS } from "../../src/playground/model/tours/all.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { LAYOUT } from "./layers.js";
 
@@ -184,11 +185,27 @@ test("docs/etcd-server/client.md has every error of the client with its code", (
   }
 });
 
-test("docs/internals/protocol.md names an existing test for each claim of the lectures", () => {
-  const rows = rowsOf(readText("docs/internals/protocol.md")).filter(([claim]) => /^S\d+$/.test(claim!));
-  assert.equal(rows.length, 13);
-  for (const [claim, , path] of rows)
-    assert.ok(readText(path!).includes(`test("${claim}: `), `${claim}: ${path}`);
+test("docs/learning.md begins with the claims of the lecture, each with its function, tours and test", () => {
+  const [beginning] = readText("docs/learning.md").split("\n## ");
+  const rows = rowsOf(beginning!).slice(2);
+  assert.deepEqual(
+    rows.map(([claim]) => claim),
+    Array.from({ length: 13 }, (_, i) => `S${i + 1}`),
+  );
+  const linkIn = (cell: string): { name: string; path: string } => {
+    const [, name, path] = /^\[(\w+)\]\(\.\.\/(\S+)\)$/.exec(cell) ?? assert.fail(`${cell} is not a link`);
+    return { name: name!, path: path! };
+  };
+  for (const [claim, , code, tours, checks] of rows) {
+    const { name, path } = linkIn(code!);
+    // A function or a method. Unlike a call, its first line does not end with a semicolon.
+    const declaration = new RegExp(`^(?:(?:export )?function |  )${name}[(<].*(?<!;)$`, "m");
+    assert.ok(declaration.test(readText(path)), `${claim}: ${path} does not declare ${name}`);
+    const titles = TOURS.filter(({ claims }) => claims.includes(claim!)).map(({ title }) => `_${title}_`);
+    assert.equal(tours, titles.join("; "), `${claim}: the tours`);
+    const testPath = linkIn(checks!).path;
+    assert.ok(readText(testPath).includes(`test("${claim}: `), `${claim}: ${testPath} has no test of it`);
+  }
 });
 
 test("the parts of CI have every command of `npm run test:all`, and no search is smaller there", () => {

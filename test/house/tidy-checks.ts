@@ -325,7 +325,7 @@ export function checkMessageTable(messages: string, protocol: string): Finding[]
   ];
 }
 
-/** From docs/internals/: a rule or claim (A1, S13, H2), or a trap (F1; F13a is part of one). */
+/** A rule (A1, H2) or trap (F1; F13a is part of one) of docs/internals/, or a claim of docs/learning.md (S13). */
 const CITED = /(?<![\w.#%/:'-])([ABCDEFGHLPRSTXY][1-9]\d?)[a-c]?(?!\w|\.\d|-\d)/g;
 /** A reference to a section of a document that does not exist. */
 const UNNAMED = /\bdesign \d[\d.]*|(?<=\((?:\w+, )*)2\.(?:[6-9]|10)(?=[,;)])/g;

@@ -277,13 +277,14 @@ describe("tidy: this project", () => {
       readText("src/library/wire/snapshot-messages.ts");
     assertNone(checkMessageTable(messages, readText("docs/internals/protocol.md")));
   });
-  test("every rule and trap that is cited is defined in docs/internals/", () => {
+  test("every rule and trap that is cited is defined in the manual", () => {
     // The bad samples above cite rules that do not exist.
     const others = files.filter(({ path }) => path !== "test/house/tidy.test.ts");
     const scenarios = readSources(/\.(?:txt|scenario|c|h)$/);
     assert.ok(scenarios.some(({ path }) => path.startsWith("test/scenarios/")));
     const documents = ["protocol", "shards", "traps", "database"]
       .map((name) => readText(`docs/internals/${name}.md`))
+      .concat(readText("docs/learning.md"))
       .join("");
     assertNone(checkCitations([...others, ...scenarios], documents));
   });
