@@ -1,4 +1,4 @@
-# How `run` runs its steps: in the foreground or in the background, each with its time, and with a summary at the end.
+# How `run` and `nightly` run their steps: in the foreground or the background, each with its time, and with a summary.
 # The first step that fails ends the run. With KEEP_GOING=1, the other steps still run, and the run fails at its end.
 
 declare -A jobs_by_name

@@ -225,8 +225,17 @@ test("every part of .ci/run is a job of the hosted workflow, and runs by default
   assert.ok(script.includes(`PARTS=(${parts.join(" ")})`));
   const jobs = /part:\s*\[([^\]]*)\]/.exec(readText(".github/workflows/tests.yaml"))![1]!;
   assert.deepEqual(jobs.match(/\w+/g), parts);
-  const atNight = /^\.ci\/run (.*)/m.exec(readText(".ci/nightly"))![1]!.split(" ");
+  const atNight = /^ +step \.ci\/run (.*)/m.exec(readText(".ci/nightly"))![1]!.split(" ");
   const byDefault = /^default_run\(\) \{$.*?^\}/ms.exec(script)![0];
   for (const part of parts.filter((name) => !atNight.includes(name)))
     assert.match(byDefault, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
+});
+
+test("every part of .ci/nightly can be named, and has a row in CONTRIBUTING.md", () => {
+  const script = readText(".ci/nightly");
+  const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
+  assert.deepEqual(/^PARTS=\(([^)]*)\)/m.exec(script)![1]!.match(/\w+/g), parts);
+  const [, table] = readText("CONTRIBUTING.md").split("| part | what it runs at night |");
+  const listed = rowsOf(table!.split("\n\n")[0]!).flatMap(([names]) => names!.match(/\w+/g) ?? []);
+  assert.deepEqual(listed, parts);
 });

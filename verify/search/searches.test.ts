@@ -32,7 +32,7 @@ test("every suite is run, with options that the runner takes", () => {
   const scripts = ["package.json", ".ci/run", ".ci/nightly"].map((path) => readText(path)).join("\n");
   assert.ok(readText("test/check/main.ts").includes('runsOf("check")'));
   for (const suite of [...SUITES.filter((name) => name !== "check"), "ci --time real", "ci --time virtual"])
-    assert.match(scripts, new RegExp(`suite ${suite}(?:\\n|"| &&)`), suite);
+    assert.match(scripts, new RegExp(`suite ${suite}(?:\\n|"| &&| \\|)`), suite);
   assert.deepEqual([...runsOf("ci", "real"), ...runsOf("ci", "virtual")].sort(), runsOf("ci").sort());
   for (const run of SUITES.flatMap((suite) => runsOf(suite))) {
     const args = run.split(" ");

@@ -1,0 +1,75 @@
+// `.ci/nightly` with stand-ins for npm and the other programs: which commands it runs, and what it makes of failures.
+import assert from "node:assert/strict";
+import { writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { test } from "node:test";
+import { TARGET_NAMES } from "../../verify/fuzz/campaign.js";
+import { runsOf } from "../../verify/search/searches.js";
+import { ROOT } from "../support/checkout.js";
+import { run } from "../support/process.js";
+import { scratchFolder } from "../support/scratch-folder.js";
+
+interface Night {
+  readonly status: number | string;
+  /** The commands in the table at the end, except the build. */
+  readonly steps: readonly string[];
+  readonly stderr: string;
+}
+
+/** npm fails if its arguments are `env.FAILING`. The compilers are there so that nothing has to be installed. */
+async function night(parts: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Night> {
+  const bin = scratchFolder();
+  for (const name of ["npm", "cc", "g++", "make", "python3"])
+    writeFileSync(join(bin, name), '#!/bin/sh\n[ "$*" != "$FAILING" ]\n', { mode: 0o755 });
+  const PATH = bin + delimiter + process.env.PATH;
+  const { status, stdout, stderr } = await run("bash", [".ci/nightly", ...parts], {
+    cwd: ROOT,
+    env: { PATH, KEEP_GOING: "", MINUTES: "", FAILING: "nothing", ...env },
+  });
+  const rows = [...stdout.matchAll(/^(?: +\d+:\d\d){3} {2}(.*)/gm)].map(([, step]) => step!);
+  return { status, steps: rows.filter((step) => step !== "npm run build"), stderr };
+}
+
+test("the nightly script runs the given parts, and a failure hides none of the later steps", async () => {
+  const { status, steps } = await night(["quick", "mutants"], { FAILING: "test" });
+  assert.deepEqual([status, steps], [1, ["npm test  FAILED", "npm run mutants"]]);
+});
+
+test("the nightly script runs no part after a failed build", async () => {
+  const { status, steps } = await night(["quick"], { FAILING: "run build" });
+  assert.deepEqual([status, steps], [1, ["npm run build  FAILED"]]);
+});
+
+test("the nightly script refuses an unknown part or a wrong time before it runs anything", async () => {
+  for (const [part, MINUTES] of [
+    ["quik", ""],
+    ["quick tools", ""],
+    ["campaigns", "0"],
+    ["campaigns", "1.5"],
+  ] as const) {
+    const { status, steps, stderr } = await night([part], { MINUTES });
+    assert.deepEqual([status, steps], [2, []]);
+    assert.match(stderr, MINUTES === "" ? /no part qui/ : /MINUTES must be/);
+  }
+});
+
+/** The names of the searches in these commands, or in these runs of a suite. */
+const namesIn = (runs: readonly string[]): string[] =>
+  runs.map((each) => each.replace(/^.*npm run sim -- /, "").split(" ")[0]!).sort();
+
+test("two parts of the nightly script share the runs of its suites", async () => {
+  const { status, steps } = await night(["campaigns", "damage"]);
+  assert.equal(status, 0);
+  assert.deepEqual(namesIn(steps), namesIn([...runsOf("nightly"), ...runsOf("nightly-better-sqlite3")]));
+});
+
+test("with MINUTES, every campaign runs, and their times add up to that", async () => {
+  const whole = await night(["campaigns"]);
+  const { steps } = await night(["campaigns"], { MINUTES: "15" });
+  assert.deepEqual(new Set(namesIn(steps)), new Set(namesIn(whole.steps)));
+  const seconds = steps.reduce((sum, step) => {
+    const [, unit, amount] = / --(hours|seconds) ([\d.]+)$/.exec(step) ?? assert.fail(`${step} has no limit`);
+    return sum + Number(amount) * (unit === "hours" ? 3600 : TARGET_NAMES.length);
+  }, 0);
+  assert.ok(seconds > 14 * 60 && seconds < 15.1 * 60, `${seconds} s`);
+});
