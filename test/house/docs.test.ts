@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import { test } from "node:test";
+import { TOURS } from "../../src/playground/model/tours/all.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { LAYOUT } from "./layers.js";
 
@@ -184,11 +185,27 @@ test("docs/etcd-server/client.md has every error of the client with its code", (
   }
 });
 
-test("docs/internals/protocol.md names an existing test for each claim of the lectures", () => {
-  const rows = rowsOf(readText("docs/internals/protocol.md")).filter(([claim]) => /^S\d+$/.test(claim!));
-  assert.equal(rows.length, 13);
-  for (const [claim, , path] of rows)
-    assert.ok(readText(path!).includes(`test("${claim}: `), `${claim}: ${path}`);
+test("docs/learning.md begins with the claims of the lecture, each with its function, tours and test", () => {
+  const [beginning] = readText("docs/learning.md").split("\n## ");
+  const rows = rowsOf(beginning!).slice(2);
+  assert.deepEqual(
+    rows.map(([claim]) => claim),
+    Array.from({ length: 13 }, (_, i) => `S${i + 1}`),
+  );
+  const linkIn = (cell: string): { name: string; path: string } => {
+    const [, name, path] = /^\[(\w+)\]\(\.\.\/(\S+)\)$/.exec(cell) ?? assert.fail(`${cell} is not a link`);
+    return { name: name!, path: path! };
+  };
+  for (const [claim, , code, tours, checks] of rows) {
+    const { name, path } = linkIn(code!);
+    // A function or a method. Unlike a call, its first line does not end with a semicolon.
+    const declaration = new RegExp(`^(?:(?:export )?function |  )${name}[(<].*(?<!;)$`, "m");
+    assert.ok(declaration.test(readText(path)), `${claim}: ${path} does not declare ${name}`);
+    const titles = TOURS.filter(({ claims }) => claims.includes(claim!)).map(({ title }) => `_${title}_`);
+    assert.equal(tours, titles.join("; "), `${claim}: the tours`);
+    const testPath = linkIn(checks!).path;
+    assert.ok(readText(testPath).includes(`test("${claim}: `), `${claim}: ${testPath} has no test of it`);
+  }
 });
 
 test("the parts of CI have every command of `npm run test:all`, and no search is smaller there", () => {
@@ -208,8 +225,17 @@ test("every part of .ci/run is a job of the hosted workflow, and runs by default
   assert.ok(script.includes(`PARTS=(${parts.join(" ")})`));
   const jobs = /part:\s*\[([^\]]*)\]/.exec(readText(".github/workflows/tests.yaml"))![1]!;
   assert.deepEqual(jobs.match(/\w+/g), parts);
-  const atNight = /^\.ci\/run (.*)/m.exec(readText(".ci/nightly"))![1]!.split(" ");
+  const atNight = /^ +step \.ci\/run (.*)/m.exec(readText(".ci/nightly"))![1]!.split(" ");
   const byDefault = /^default_run\(\) \{$.*?^\}/ms.exec(script)![0];
   for (const part of parts.filter((name) => !atNight.includes(name)))
     assert.match(byDefault, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
+});
+
+test("every part of .ci/nightly can be named, and has a row in CONTRIBUTING.md", () => {
+  const script = readText(".ci/nightly");
+  const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
+  assert.deepEqual(/^PARTS=\(([^)]*)\)/m.exec(script)![1]!.match(/\w+/g), parts);
+  const [, table] = readText("CONTRIBUTING.md").split("| part | what it runs at night |");
+  const listed = rowsOf(table!.split("\n\n")[0]!).flatMap(([names]) => names!.match(/\w+/g) ?? []);
+  assert.deepEqual(listed, parts);
 });
