@@ -38,6 +38,7 @@ export class Stage {
     this.isSupervised = backup !== undefined || dice.decide("isSupervised", 0.6);
     this.sizes = {
       batchBytes: dice.pick([2000, 10_000, 50_000]),
+      cachedBytes: dice.pick([0, 10_000, 100_000]),
       stepChunks: dice.pick([1, 2, 5]),
       reservedBytes: 1000,
     };

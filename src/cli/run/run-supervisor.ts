@@ -19,6 +19,7 @@ import { diskOf } from "../../volume/store/disk-space.js";
 import { NotAVolume } from "../../volume/store/schema.js";
 import { type CallC, openCLibrary } from "../daemon/c-library.js";
 import type { AllSettings } from "../daemon/settings.js";
+import { compileEarly, keepHeapSmall, memoryLimit } from "../daemon/v8-tuning.js";
 import { CommandFailed } from "../failures.js";
 import { type Daemon, runDaemon } from "../sql/server/run-daemon.js";
 import { hasData } from "../stored/data-dir-failure.js";
@@ -66,6 +67,9 @@ async function prepare(settings: AllSettings, words: readonly string[]): Promise
 
 async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Promise<void> {
   const { logger, stop, systemd, peers: tls, metrics } = daemon;
+  // Before the replica's thread starts, which is tuned too.
+  keepHeapSmall(memoryLimit());
+  compileEarly();
   const clock = new NodeClock();
   const reporter = new Reporter(logger, plan.volume, (alarm, isRaised) => database.setAlarm(alarm, isRaised));
   const shared = { maxConnections: connectionsPerPort(plan), warn: reporter.warnRarely };

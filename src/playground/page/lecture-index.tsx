@@ -2,7 +2,7 @@
 import { TOURS } from "../model/tours/all.js";
 import { visit } from "./guide.js";
 
-/** docs/internals/protocol.md states these claims in full. */
+/** docs/learning.md states these claims in full. */
 const TOPICS: Readonly<Record<string, string>> = {
   S1: "Discovering a chosen value",
   S2: "Proposing that value again",

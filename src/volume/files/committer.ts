@@ -32,8 +32,12 @@ export class Committer {
   readonly #epoch: number;
   #open: Waited = { batch: new Batch(), waiters: [] };
   #inFlight: Waited | null = null;
-  /** The next changes are mostly of the same records, which saves reading them. */
-  #committed = new Batch();
+  /**
+   * What was committed lately, and before that. A write to a part of a chunk needs the rest of it, and databases write
+   * the same few megabytes again and again.
+   */
+  #recent = new Batch();
+  #older = new Batch();
   #commits = 0;
   #timer: unknown;
   #isDue = false;
@@ -52,8 +56,8 @@ export class Committer {
   get batches(): readonly Batch[] {
     const { batch } = this.#open;
     return this.#inFlight === null
-      ? [batch, this.#committed]
-      : [batch, this.#inFlight.batch, this.#committed];
+      ? [batch, this.#recent, this.#older]
+      : [batch, this.#inFlight.batch, this.#recent, this.#older];
   }
 
   get uncommittedBytes(): number {
@@ -95,7 +99,7 @@ export class Committer {
   }
 
   #commitIfDue(): void {
-    const { clock, signal, giveUp } = this.#ports;
+    const { clock, signal, sizes, giveUp } = this.#ports;
     if (!this.#isDue || this.#inFlight !== null || signal.aborted) return;
     this.#isDue = false;
     clock.cancel(this.#timer);
@@ -105,7 +109,8 @@ export class Committer {
     this.#inFlight = sent;
     this.#open = { batch: new Batch(), waiters: [] };
     this.#commit(sent.batch).then(() => {
-      this.#committed = sent.batch;
+      if (this.#recent.bytes >= sizes.cachedBytes) [this.#older, this.#recent] = [this.#recent, new Batch()];
+      this.#recent.absorb(sent.batch);
       this.#inFlight = null;
       for (const resolve of sent.waiters) resolve();
       this.#commitIfDue();

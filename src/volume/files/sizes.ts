@@ -3,10 +3,17 @@
 export interface VolumeSizes {
   /** A commit begins at once when a batch is so large. At twice that, changes wait. */
   readonly batchBytes: number;
+  /** Between once and twice so much of what was committed last stays in memory. */
+  readonly cachedBytes: number;
   /** One step deletes at most so many chunks. */
   readonly stepChunks: number;
   /** Nothing grows into the last so many bytes of the disk, which the log and deletions need. */
   readonly reservedBytes: number;
 }
 
-export const VOLUME_SIZES: VolumeSizes = { batchBytes: 1 << 20, stepChunks: 2048, reservedBytes: 128 << 20 };
+export const VOLUME_SIZES: VolumeSizes = {
+  batchBytes: 1 << 20,
+  cachedBytes: 8 << 20,
+  stepChunks: 2048,
+  reservedBytes: 128 << 20,
+};

@@ -3,7 +3,7 @@
 import type { CancelSignal } from "../../base/cancel.js";
 import { sleep } from "../../base/wait.js";
 import { isPassing } from "../store/connection.js";
-import { EpochLost, readTenure } from "../store/tenure.js";
+import { EpochLost, readTenureAgain } from "../store/tenure.js";
 import type { SupervisorPorts } from "./ports.js";
 
 const CHECK_MS = 1000;
@@ -59,7 +59,7 @@ export class Lease {
     const { clock, connection, peers, settings } = this.#ports;
     const beganAt = clock.now();
     if (!(await peers.catchUp())) return;
-    if ((await readTenure(connection))?.epoch !== epoch) throw new EpochLost();
+    if ((await readTenureAgain(connection)).epoch !== epoch) throw new EpochLost();
     // The keeper may have killed the command already.
     this.check();
     if (this.#holder.signal.aborted) return;

@@ -4,7 +4,7 @@ import { newCancelController } from "../../base/cancel.js";
 import { sleep } from "../../base/wait.js";
 import type { CommandReport } from "../../library/for-products/admin.js";
 import { isPassing } from "../store/connection.js";
-import { ANYONE, readTenure, type Tenure } from "../store/tenure.js";
+import { ANYONE, readTenure, readTenureAgain, type Tenure } from "../store/tenure.js";
 import { ASK_MS, OwnerWatch } from "./owner-watch.js";
 import type { Answers, Question } from "./peers.js";
 import type { SupervisorPorts } from "./ports.js";
@@ -104,7 +104,7 @@ export class Supervisor {
   }
 
   async #read(): Promise<Tenure | null> {
-    const tenure = await readTenure(this.#ports.connection);
+    const tenure = await (this.tenure === null ? readTenure : readTenureAgain)(this.#ports.connection);
     this.#hasRead = true;
     const before = this.#seen?.tenure;
     const isNewEpoch = tenure?.epoch !== before?.epoch;

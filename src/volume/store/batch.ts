@@ -40,6 +40,19 @@ export class Batch {
     return chunk;
   }
 
+  /** Takes on the inodes and chunks of a later batch, which no longer changes. It is for reading, and has no entries. */
+  absorb(later: Batch): void {
+    for (const [id, inode] of later.inodes) this.setInode(id, inode);
+    for (const [id, from] of later.cuts) this.cut(id, from, 0);
+    for (const [id, written] of later.chunks) {
+      const chunks = mapIn(this.chunks, id);
+      for (const [index, chunk] of written) {
+        if (!chunks.has(index)) this.bytes += CHUNK_BYTES;
+        chunks.set(index, chunk);
+      }
+    }
+  }
+
   /** Deletes the chunks from the index `from` on. At most `rows` of them are stored. */
   cut(id: number, from: number, rows: number): void {
     this.cuts.set(id, Math.min(from, this.cuts.get(id) ?? from));

@@ -34,10 +34,16 @@ export class EpochLost extends Error {
 export async function readTenure(connection: Connection): Promise<Tenure | null> {
   if (!isVolume(await connection.read(IDENTIFICATION))) return null;
   checkFormat(Number((await connection.read("SELECT format FROM volume_head"))[0]?.[0]));
+  return readTenureAgain(connection);
+}
+
+/** Cheaper, for whoever has found a volume before. */
+export async function readTenureAgain(connection: Connection): Promise<Tenure> {
   const [row] = await connection.read(
-    "SELECT epoch, claim, member, relay_port, timeout_ms, successor, failures FROM volume_head",
+    "SELECT format, epoch, claim, member, relay_port, timeout_ms, successor, failures FROM volume_head",
   );
-  const [epoch, claim, member, relayPort, timeoutMs, successor, failures] = row!;
+  const [format, epoch, claim, member, relayPort, timeoutMs, successor, failures] = row!;
+  checkFormat(Number(format));
   if (Number(member) === IMPORTER && successor === null)
     throw new NotAVolume(
       "the import of this volume has not finished: delete its data directory, and import again",

@@ -1,15 +1,8 @@
 // How much memory this process uses, and may use.
 import { readFileSync } from "node:fs";
-import { totalmem } from "node:os";
 import { getHeapStatistics } from "node:v8";
 import type { MemoryPorts } from "../../../server/member/memory-watch.js";
-import { collectGarbage } from "./v8-tuning.js";
-
-/** That of the process's control group in bytes, or 0. Node.js has several ways to say that there is none. */
-export function memoryLimit(): number {
-  const limit = process.constrainedMemory() ?? 0;
-  return limit < totalmem() ? limit : 0;
-}
+import { collectGarbage, memoryLimit } from "../../daemon/v8-tuning.js";
 
 /** Without the pages of the store's file, which the kernel takes back when it needs them. */
 function usedMemory(): number {

@@ -16,15 +16,14 @@ import { isJsonLog, printReady, relayNativeText } from "../../daemon/log-output.
 import type { Note } from "../../daemon/logger.js";
 import { stopAsked } from "../../daemon/signals.js";
 import { Systemd } from "../../daemon/systemd.js";
+import { compileEarly, keepHeapSmall, memoryLimit } from "../../daemon/v8-tuning.js";
 import { CommandFailed, REMOVED_STATUS } from "../../failures.js";
 import { dataDirFailure } from "../../stored/data-dir-failure.js";
 import { useFastChecksums } from "./fast-checksums.js";
 import { keepReturningFreedMemory } from "./freed-memory.js";
 import { placeOf, planAfter, replacementHostOf } from "./lost-disk.js";
-import { memoryLimit } from "./process-memory.js";
 import type { ServePlan } from "./serve-plan.js";
 import { startMember } from "./start-member.js";
-import { compileEarly, keepHeapSmall } from "./v8-tuning.js";
 
 /** Sent to the parent process, if there is a channel to it. */
 export interface ReadyMessage {

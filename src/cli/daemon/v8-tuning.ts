@@ -1,6 +1,7 @@
 // Tunes V8 for a server: when it compiles, and the size of its heap. V8 prefers speed: under load its young generation
 // grows beyond 100 MB, and the old one is collected only when it has several times as much garbage as live data. If the
 // operator has set the size of the young generation, the whole heap is left to V8.
+import { totalmem } from "node:os";
 import { PerformanceObserver } from "node:perf_hooks";
 import { getHeapSpaceStatistics, getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
@@ -24,6 +25,12 @@ const V8_VERSION = Number.parseInt(process.versions.v8, 10);
  * store then takes quadratic time. Only this version is known to have the flag.
  */
 const COUNTS_BUFFERS = V8_VERSION === 13;
+
+/** That of the process's control group in bytes, or 0. Node.js has several ways to say that there is none. */
+export function memoryLimit(): number {
+  const limit = process.constrainedMemory() ?? 0;
+  return limit < totalmem() ? limit : 0;
+}
 
 /** Applies to the whole process from now on. `memoryLimit` is in bytes, and 0 if there is none. */
 export function keepHeapSmall(memoryLimit = 0): void {
