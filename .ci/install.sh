@@ -71,13 +71,14 @@ install_for() {
     need javac default-jdk-headless
   fi
   if wants '(nightly-)?release'; then need bwrap bubblewrap; fi
-  if wants '(nightly-)?release|nightly-volume'; then
+  if wants '(nightly-)?(release|system)|nightly-volume'; then
     need ip iproute2
     need python3 python3
   fi
   if wants release; then need systemd-analyze systemd; fi
+  if wants '(nightly-)?system'; then need fusermount3 fuse3; fi
   if wants nightly-volume; then
-    need fusermount3 fuse3
+    need cargo cargo
     need redis-server redis-server
     need git git
   fi

@@ -16,6 +16,7 @@ const FORMS: readonly string[] = [
   "--part failover --trials 10",
   "--part embedded --seconds 2",
   "sqlite",
+  "volume",
   "objects",
   "shards",
 ];

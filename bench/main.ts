@@ -22,6 +22,7 @@ import { benchObjects } from "./objects/objects.js";
 import { benchShards } from "./objects/shards.js";
 import { benchReplace } from "./replace.js";
 import { benchStore } from "./store/store.js";
+import { benchVolume } from "./volume/volume.js";
 import { benchWatches } from "./watches.js";
 
 const USAGE = `npm run bench -- [--seconds N] [--trials N] [--part PART]
@@ -89,6 +90,12 @@ npm run bench -- sqlite [options]
   --seconds N     length of each measurement; default 3
   --megabytes N   the size for large; default 1000. With it, commands measures a backup and catching up
 
+npm run bench -- volume [options]
+  a program under synod run, beside the same one on the local disk; needs node:sqlite and FUSE
+  --part PART     only rates, failover or size
+  --files N       for size; default 200000
+  --megabytes N   for size; default 5000
+
 npm run bench -- objects [options]
   synod/objects beside a jsonMachine and dragonboat, and with many objects; needs node:sqlite and Go
   --part PART     only rates, latency, growth, alarms or failover
@@ -152,6 +159,7 @@ if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
 // Imported only here, because not every Node.js has SQLite.
 if (args[0] === "sqlite") process.exit(await (await import("./sqlite/sqlite.js")).benchSqlite(args.slice(1)));
+if (args[0] === "volume") process.exit(await benchVolume(args.slice(1)));
 if (args[0] === "shards") process.exit(await benchShards(args.slice(1)));
 if (args[0] === "objects") process.exit(await benchObjects(args.slice(1)));
 if (args[0] === "kubernetes") process.exit(await benchKubernetes(args.slice(1)));

@@ -6,6 +6,7 @@ import { CONTENTS, placeOf } from "./places.js";
 
 /** The headings of the products' groups, and their shorter names for the top bar. */
 const PRODUCTS = {
+  "Any program": "Any program",
   "A replicated database": "Database",
   "The etcd server": "etcd server",
   Objects: "Objects",

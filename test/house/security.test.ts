@@ -31,6 +31,9 @@ const NEEDS_TOKEN = inFile("src/sqlite/create-database/create-database.system")(
 const READ_ONLY = inFile("src/database/connect-database")("a read-only token changes nothing");
 const ROTATION = inFile("test/system/cli/sql-service")("no call fails in a rolling restart");
 const ETCD_METRICS = inFile("test/server/listener/http")("HTTP/2 gives the same answers");
+const supervisor = inFile("test/volume/supervisor.system");
+const supervisors = inFile("test/volume/cluster.system");
+const WITH_USER = supervisor("with --user");
 
 /** It claims nothing that Synod does. */
 const ADVICE = null;
@@ -141,6 +144,13 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "One that is cut off": [catchUp("once it has caught up")],
   "A voter that has never": [catchUp("a voter that has never")],
 
+  "A forwarded port is open to all": [supervisors("each port carries a large stream")],
+  "A client that has not come through loopback": [supervisors("each port carries a large stream")],
+  "The relay port takes only": [supervisors("the relay port takes no stranger")],
+  "The mount has nosuid": [WITH_USER],
+  "The command inherits no": [WITH_USER, inFile("src/cli/run/launch")("the command gets no keys")],
+  "Without --user": ADVICE,
+  "snapshot extract writes nothing": [inFile("test/volume/files.system")("extract writes nothing")],
   "All packages": [packed("adds no other package"), here("only native packages")],
   "To check a release": ADVICE,
   "Its lock file": [here("the bundled packages")],

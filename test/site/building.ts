@@ -6,7 +6,13 @@ import { describe, test } from "node:test";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { BASE, startSite } from "./program.js";
 
-const PRODUCTS = ["The etcd server", "A replicated database", "Objects", "Your own state machine"];
+const PRODUCTS = [
+  "Any program",
+  "The etcd server",
+  "A replicated database",
+  "Objects",
+  "Your own state machine",
+];
 const SMALLEST = {
   "README.md": "# Home",
   "examples/README.md": "# Examples",

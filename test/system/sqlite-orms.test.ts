@@ -43,17 +43,15 @@ for (const command of [
     });
 }
 
-test("the README's database and objects compile, and print what their comments say", async (t) => {
+test("the README's database compiles, and prints what its comment says", async (t) => {
   const { project, run } = await projectOf(t);
-  const programs = programsOf("README.md");
-  const names = ["database.ts", "objects.ts"];
-  for (const name of names) {
-    project.write(name, programs.get(name)!);
-    const [, printed] = /console\.log.* \/\/ (.*\n)/.exec(programs.get(name)!)!;
-    assert.equal((await run({}, process.execPath, "--no-warnings", name)).trim(), printed!.trim());
-  }
+  const name = "database.ts";
+  const program = programsOf("README.md").get(name)!;
+  project.write(name, program);
+  const [, printed] = /console\.log.* \/\/ (.*\n)/.exec(program)!;
+  assert.equal((await run({}, process.execPath, "--no-warnings", name)).trim(), printed!.trim());
   const settings = ["--strict", "--noEmit", "--skipLibCheck", "--module", "nodenext"];
-  await run({}, process.execPath, join(ROOT, "node_modules/typescript/bin/tsc"), ...settings, ...names);
+  await run({}, process.execPath, join(ROOT, "node_modules/typescript/bin/tsc"), ...settings, name);
 });
 
 /** `hunk` has lines of context around those that it changes. */

@@ -4,7 +4,7 @@ import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { openDatabase } from "../../src/database/index.js";
-import { ROOT } from "../support/checkout.js";
+import { ROOT, readText } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
@@ -36,6 +36,14 @@ test("every kind of file is the same for the next owner", async () => {
   const before = await volume.shell(`${EVERY_KIND}; truncate -s 1T huge; echo end >>huge; ${all}`);
   const after = await volume.shell(`${all}; tail -c 4 huge; stat -c %s huge; rm -r ./*; ls -A`);
   assert.equal(after, `${before}end\n${2 ** 40 + 4}\n`);
+});
+
+test("a volume of format 1 has the files that it was recorded with", async () => {
+  const volume = new LoneVolume();
+  const backup = join(ROOT, "test/golden/format/volume-1.backup");
+  assert.equal((await synod(["sql", "restore", backup, "--data-dir", volume.dataDir])).status, 0);
+  const found = await volume.shell(`export LC_ALL=C; ${listing("%n %i %s %T@")}`);
+  assert.equal(found, readText("test/golden/format/volume-1.txt"));
 });
 
 test("a file that is open stays readable without a name, and old bytes never reappear", async () => {

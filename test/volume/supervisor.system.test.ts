@@ -101,6 +101,8 @@ test("with --user, the command has no privileges, secrets or descriptors of the 
   const env = { SYNOD_ADMIN_TOKEN: "a".repeat(16), OWN: "kept" };
   const script = `id -u; id -G; touch file; stat -c %u . file; env | grep -e SYNOD -e ^OWN= -e NODE_CHANNEL; ls -l /proc/$$/fd | grep -e fuse -e /data/ -e " 3 -> " | wc -l; grep -o " $0 .*nosuid,nodev" /proc/mounts | wc -l`;
   const output = await volume.shell(script, ["--user", "nobody"], { env });
+  const denied = await volume.shell("touch own; ! touch file 2>&1", ["--user", "12:34"]).catch(String);
+  assert.match(denied, /cannot touch 'own': Permission denied/);
   assert.equal(output, `${`${NOBODY}\n`.repeat(4)}OWN=kept\n0\n1\n`);
 });
 

@@ -9,6 +9,7 @@ export const OWN_SOURCE = `${SOURCE_PREFIX}${process.pid}`;
 
 /** The id of the process that has mounted the topmost file system at `path`, or null unless that is a volume. */
 export function volumeAt(path: string): number | null {
+  if (process.platform !== "linux") return null;
   const inOctal = (char: string): string => `\\${char.charCodeAt(0).toString(8).padStart(3, "0")}`;
   const escaped = path.replace(/[ \t\n\\]/g, inOctal);
   const mounts = readFileSync("/proc/self/mounts", "utf8")

@@ -51,7 +51,13 @@ export class Relay {
       tls,
       handshakeMs: HANDSHAKE_MS,
       tell: (words) => warn(`on the relay port: ${worded(words)}`),
-      onConnection: (socket, fault) => void (fault === null ? relay.#greet(socket) : socket.destroy()),
+      onConnection(socket, fault) {
+        if (fault === null) return void relay.#greet(socket);
+        warn(
+          `on the relay port: a connection from ${plainAddress(socket.remoteAddress)} is refused: ${fault}`,
+        );
+        socket.destroy();
+      },
     });
     relay.#server.maxConnections = maxConnections;
     relay.#server.on("connection", (socket) => relay.#accept(socket));
