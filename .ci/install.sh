@@ -40,7 +40,7 @@ install_for() {
   } >/dev/null
   conda() { step micromamba create -y -q -p "$scratch/$1" --override-channels -c conda-forge "${@:2}"; }
 
-  echo '#include <stdio.h>' | cc -E - >/dev/null 2>&1 || missing+=(gcc libc6-dev)
+  cc -E - <<<'#include <stdio.h>' >/dev/null 2>&1 || missing+=(gcc libc6-dev)
   # For better-sqlite3 and sqlite3.
   if wants 'versions|nightly-(large|drivers|campaigns)'; then
     need g++ g++

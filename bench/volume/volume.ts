@@ -146,7 +146,8 @@ async function printHandovers(supervisors: Supervisors): Promise<void> {
 
 /** One supervisor mounts an imported volume, and its command reads every file. */
 async function printSize(files: number, megabytes: number): Promise<void> {
-  const [source, folder] = [scratchFolder(), scratchFolder()];
+  const source = scratchFolder();
+  const folder = scratchFolder();
   const bytes = randomBytes(Math.ceil((megabytes * 1e6) / files));
   for (let i = 0; i < files; i += 1) {
     const parent = join(source, String(Math.floor(i / FILES_PER_FOLDER)));

@@ -185,7 +185,10 @@ test("the tests that the entries name exist", () => {
     const source = readText(path)
       .replace(/\$\{\w+\}/g, "*")
       .replaceAll("`", '"');
-    assert.ok(source.includes(`test("${title}`), `${path} has no test "${title}"`);
+    assert.ok(
+      source.replace(/test\(\s+/g, "test(").includes(`test("${title}`),
+      `${path} has no test "${title}"`,
+    );
   }
 });
 

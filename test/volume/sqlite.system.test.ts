@@ -1,3 +1,4 @@
+// SQLite on three supervisors, through the failures of its owner.
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../support/checkout.js";

@@ -2,12 +2,13 @@
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { chmodSync, chownSync, existsSync, readdirSync, symlinkSync } from "node:fs";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
-import { ROOT } from "../support/checkout.js";
+import { PROGRAM, ROOT } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { allGone, processesWith, run } from "../support/process.js";
+import { until } from "../support/until.js";
 import { isMounted, LoneVolume, synod } from "./lone.js";
 
 const NOBODY = 65534;
@@ -95,11 +96,69 @@ test("the command dies with its lease, its keeper or its supervisor, and a dead 
   assert.deepEqual(readdirSync(volume.path), []);
 });
 
+test("a command whose volume is unmounted lazily is killed, and starts again on a new mount", async () => {
+  const volume = new LoneVolume();
+  const running = volume.start("test -e ran && exit 5; exec 3>ran; sync ran; echo running; sleep 600", [
+    "--failover-timeout",
+    "2s",
+  ]);
+  await running.line("running");
+  await run("umount", ["--lazy", volume.path]);
+  assert.equal(await running.ended, 5);
+  assert.match(running.output, /somebody has unmounted/);
+});
+
+test("the command's writes to a full pipe wait, although the supervisor logs to the same one", async () => {
+  const args = [process.execPath, PROGRAM, ...new LoneVolume().args("sleep 1; head -c 1M /dev/zero")];
+  const { stdout } = await run("bash", [
+    "-c",
+    '"$@" 2>&1 | (grep -q -m1 "has started"; sleep 2; tr -cd "\\0" | wc -c)',
+    "bash",
+    ...args,
+  ]);
+  assert.equal(stdout, `${1 << 20}\n`);
+});
+
+test("a connection that breaks on one side is reset on the other, also when the supervisor is killed", async () => {
+  const volume = new LoneVolume();
+  const port = await freePort();
+  const target = await freePort();
+  const server = `require("net").createServer((socket) => socket
+    .on("data", (text) => (String(text) === "close" ? socket.destroy() : socket.write("got")))
+    .on("error", ({ code }) => console.log(code))).listen(${target}, "127.0.0.1")`;
+  const running = volume.start(
+    'exec "$NODE" -e "$SERVER"',
+    ["--forward", `127.0.0.1:${port}=127.0.0.1:${target}`],
+    { env: { NODE: process.execPath, SERVER: server } },
+  );
+  await running.line(/has started/);
+  const dial = async (text: string, event: string) => {
+    const socket = connect({ port, host: "127.0.0.1", allowHalfOpen: true }).resume();
+    socket.write(text);
+    await once(socket, event);
+    return socket;
+  };
+  (await dial("half an upload", "data")).resetAndDestroy();
+  await running.line("ECONNRESET");
+
+  const writer = await dial("close", "end");
+  writer.on("error", () => {});
+  await until(() => writer.destroyed || !writer.write("more"));
+  assert.match(String(writer.errored), /EPIPE|ECONNRESET/);
+
+  const broken = once(await dial("waiting", "data"), "end");
+  running.process.kill("SIGKILL");
+  await assert.rejects(broken, { code: "ECONNRESET" });
+  await running.ended;
+  await run("umount", [volume.path]);
+});
+
 test("with --user, the command has no privileges, secrets or descriptors of the supervisor", async () => {
   const volume = new LoneVolume();
   chmodSync(volume.folder, 0o755);
   const env = { SYNOD_ADMIN_TOKEN: "a".repeat(16), OWN: "kept" };
-  const script = `id -u; id -G; touch file; stat -c %u . file; env | grep -e SYNOD -e ^OWN= -e NODE_CHANNEL; ls -l /proc/$$/fd | grep -e fuse -e /data/ -e " 3 -> " | wc -l; grep -o " $0 .*nosuid,nodev" /proc/mounts | wc -l`;
+  const script = `id -u; id -G; touch file; stat -c %u . file; env | grep -e SYNOD -e ^OWN= -e NODE_CHANNEL
+    ls -l /proc/$$/fd | grep -e fuse -e /data/ -e " 3 -> " | wc -l; grep -o " $0 .*nosuid,nodev" /proc/mounts | wc -l`;
   const output = await volume.shell(script, ["--user", "nobody"], { env });
   const denied = await volume.shell("touch own; ! touch file 2>&1", ["--user", "12:34"]).catch(String);
   assert.match(denied, /cannot touch 'own': Permission denied/);
@@ -136,7 +195,7 @@ test("a user who is not root mounts with fusermount3, and is told if the device 
         process.execPath,
         ...volume.args(script),
       ],
-      { env: { NODE_COMPILE_CACHE: "" } },
+      { env: { NODE_COMPILE_CACHE: "", PATH: `${volume.path}/bin:${process.env.PATH}` } },
     );
   assert.match((await asNobody(600, "true")).stderr, /must be allowed to write .* to \/dev\/fuse/);
   const first = await asNobody(666, "echo text >file");
@@ -153,7 +212,7 @@ test("without FUSE, the start fails with the remedy", async () => {
     script,
     "sh",
     process.execPath,
-    join(ROOT, "bin/synod.js"),
+    PROGRAM,
     ...new LoneVolume().args("true"),
   ]);
   assert.equal(status, 1);
@@ -161,7 +220,8 @@ test("without FUSE, the start fails with the remedy", async () => {
 });
 
 test("the command does not start while another program has its port", async (t) => {
-  const [listen, target] = [await freePort(), await freePort()];
+  const listen = await freePort();
+  const target = await freePort();
   const other = createServer((socket) => socket.destroy()).listen(target, "127.0.0.1");
   t.after(() => other.close());
   await once(other, "listening");

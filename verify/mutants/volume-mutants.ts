@@ -115,6 +115,14 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     caughtBy: ofOwners("takesTurns", "broken-release"),
   },
   {
+    name: "volume standbys leave",
+    what: "M8: standbys exit while the owner, which is stopped with them, still needs a majority",
+    file: "src/volume/ownership/supervisor.ts",
+    find: "await this.#outlastOwner();",
+    replace: ";",
+    caughtBy: ofOwners("stopsTogether", "stop-all"),
+  },
+  {
     name: "volume stale bytes",
     what: "M10: a file that grows again shows the chunks that are yet to be deleted",
     file: `${FILES}/view.ts`,

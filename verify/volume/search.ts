@@ -15,6 +15,7 @@ export const search: Search = {
     "stuck-owners": { isSupervised: true, aimsAtOwner: true, ownerFault: ["stall", "cut", "killTwice"] },
     "bad-link": { isSupervised: true, lastTrial: "badLink", failoverTimeoutMs: 5000 },
     switchover: { isSupervised: true, lastTrial: "switchover" },
+    "stop-all": { isSupervised: true, lastTrial: "stopAll" },
     restores: { isSupervised: true, takesBackup: true },
     "broken-release": { isSupervised: true, lastTrial: "release" },
   },

@@ -26,6 +26,7 @@ export const VOLUME_SITUATIONS = [
   "a switchover moves the command and the leadership",
   "the last answers pass the gate after a release",
   "a backup of a busy volume is restored on new machines",
+  "all are stopped at once",
 ] as const;
 
 export type Reach = (situation: (typeof VOLUME_SITUATIONS)[number]) => void;

@@ -84,9 +84,10 @@ export class SupervisedRun {
       death: () => this.#failsOver(),
       release: () => this.#outlivesRelease(),
       switchover: () => this.#switchesOver(),
+      stopAll: () => this.#stopsTogether(),
     };
     await this.#untilRunning(20_000, "starts: the command does not keep running");
-    await trials[dice.choose("lastTrial", ["badLink", "death", "release", "switchover"])]();
+    await trials[dice.choose("lastTrial", ["badLink", "death", "release", "switchover", "stopAll"])]();
   }
 
   /** The backup names an owner that has not released, and whose member may now be another machine, or none. */
@@ -137,6 +138,23 @@ export class SupervisedRun {
       else if (host.life.process.isAlive && host.life.replica.isOpen) throw error;
       return false;
     }
+  }
+
+  /** Each process exits when its supervisor has ended. */
+  async #stopsTogether(): Promise<void> {
+    const { world, dice, hosts, reach } = this.#stage;
+    const { running } = this.#commands;
+    const stop = async (id: number): Promise<void> => {
+      const host = hosts.get(id)!;
+      const supervisor = this.#supervisors.get(host)!;
+      await world.sleep(dice.below(300));
+      await host.thread.call(async () => supervisor.stop());
+      await supervisor.ended;
+      world.kill(id);
+    };
+    await Promise.all(world.ids.map(stop));
+    assert.ok(running!.isReleased, "stopsTogether: the owner loses its majority before it has released");
+    reach("all are stopped at once");
   }
 
   async #switchesOver(): Promise<void> {

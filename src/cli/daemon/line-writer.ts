@@ -4,6 +4,8 @@ import { writeSync } from "node:fs";
 
 const MOST_WAITING_BYTES = 1 << 20;
 const RETRY_MS = 20;
+/** A pipe that is writable has room for so much. */
+const SHORT_WRITE_BYTES = 4096;
 /** For how long an exit waits for a slow reader. */
 const LAST_LINES_MS = 1000;
 
@@ -17,6 +19,8 @@ export interface Destination {
   readonly descriptor: number;
   /** Node's stream for that descriptor. */
   readonly stream: object;
+  /** For a descriptor that has to stay blocking: whether a short write would return at once. */
+  isWritable?(): boolean;
 }
 
 export class LineWriter {
@@ -67,12 +71,14 @@ export class LineWriter {
 
   /** Returns the code of the error that has stopped it; null if all is written. */
   #writeWaiting(): string | null {
-    const { isTTY, _handle: handle }: Stream = this.destination.stream;
+    const { descriptor, stream, isWritable } = this.destination;
+    const { isTTY, _handle: handle }: Stream = stream;
     // Each time, because the mode is shared with other processes, which reset it when they start or end.
     if (process.platform !== "win32") handle?.setBlocking?.(false);
     try {
       for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
-        const written = writeSync(this.destination.descriptor, first);
+        if (isWritable?.() === false) return "EAGAIN";
+        const written = writeSync(descriptor, isWritable ? first.subarray(0, SHORT_WRITE_BYTES) : first);
         this.#waitingBytes -= written;
         if (written === first.length) this.#waiting.shift();
         else this.#waiting[0] = first.subarray(written);

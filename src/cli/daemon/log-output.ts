@@ -8,7 +8,7 @@ import { Socket } from "node:net";
 import { isatty, WriteStream } from "node:tty";
 import { UsageError } from "../failures.js";
 import type { Environment } from "../variables.js";
-import { openCLibrary } from "./c-library.js";
+import { type CallC, openCLibrary } from "./c-library.js";
 import { LineWriter } from "./line-writer.js";
 import type { Given } from "./settings.js";
 
@@ -28,6 +28,7 @@ const STDERR = 2;
 /** Linux's values. */
 const O_CLOEXEC = 0o2_000_000;
 const F_DUPFD_CLOEXEC = 1030;
+const POLLOUT = 4;
 
 /**
  * $1 is the member's name in JSON. It ignores the signals that a terminal or systemd sends to all processes of the
@@ -84,6 +85,14 @@ export function logOutput(): LineWriter {
     process.on("exit", () => output?.finish());
   }
   return output;
+}
+
+/** For a process that shares its standard error with any program, which may fail unless its writes block. */
+export function leaveLogBlocking(call: CallC): void {
+  // `pollfd`: the descriptor, and in the low half of the next word, the events to ask for.
+  const isWritable = (): boolean =>
+    call("poll", Buffer.from(Int32Array.of(STDERR, POLLOUT).buffer), 1n, 0) > 0;
+  logOutput().destination = { descriptor: STDERR, stream: {}, isWritable };
 }
 
 /** Not a part of the log: programs wait for this line on standard output. */

@@ -6,6 +6,7 @@ import { codeOf } from "../../volume/store/connection.js";
 import type { CallC } from "../daemon/c-library.js";
 import { CommandFailed } from "../failures.js";
 import { OWN_SOURCE, SUBTYPE, volumeAt } from "./mount-table.js";
+import { pathOutside } from "./places.js";
 
 const DEVICE = "/dev/fuse";
 const HELPER = "fusermount3";
@@ -60,7 +61,7 @@ export function removeDeadMounts(call: CallC, path: string): void {
   ) {
     // Programs that still use it do not keep it there, and get ENOTCONN.
     if (isRoot()) call("umount2", cString(path), MNT_DETACH);
-    else runHelper(["-u", "-z", "--", path]);
+    else runHelper(["-u", "-z"], path);
   }
 }
 
@@ -100,7 +101,8 @@ function mountWithHelper(call: CallC, path: string): number {
   const [own, helpers] = socketPair(call);
   try {
     runHelper(
-      ["-o", `fsname=${OWN_SOURCE},subtype=${SUBTYPE},nosuid,nodev,noatime,${OPTIONS}`, "--", path],
+      ["-o", `fsname=${OWN_SOURCE},subtype=${SUBTYPE},nosuid,nodev,noatime,${OPTIONS}`],
+      path,
       helpers,
     );
     return receiveDescriptor(call, own);
@@ -110,10 +112,10 @@ function mountWithHelper(call: CallC, path: string): number {
   }
 }
 
-function runHelper(args: readonly string[], socket?: number): void {
-  const { error, status, stderr } = spawnSync(HELPER, args, {
+function runHelper(flags: readonly string[], path: string, socket?: number): void {
+  const { error, status, stderr } = spawnSync(HELPER, [...flags, "--", path], {
     stdio: ["ignore", "ignore", "pipe", socket ?? "ignore"],
-    env: { PATH: process.env.PATH, _FUSE_COMMFD: "3" },
+    env: { PATH: pathOutside(path), _FUSE_COMMFD: "3" },
     encoding: "utf8",
   });
   if (error !== undefined)

@@ -1,5 +1,14 @@
 // What a supervisor and its keeper tell each other.
-import type { Launch } from "./launch.js";
+
+export interface Launch {
+  readonly file: string;
+  readonly args: readonly string[];
+  /** The command enters it by its path, which leads into the mount if it is in the volume. */
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+  /** Without `--user`, it is null. */
+  readonly user: { readonly uid: number; readonly gid: number } | null;
+}
 
 /** The exit statuses with which a shell reports a command that it cannot start. */
 export const NOT_RUNNABLE = 126;

@@ -5,10 +5,19 @@ import { constants } from "node:os";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { openCLibrary } from "../daemon/c-library.js";
 import { Descendants } from "./descendants.js";
-import { type FromKeeper, machineNow, NOT_FOUND, NOT_RUNNABLE, type ToKeeper } from "./keeper-messages.js";
-import type { Launch } from "./launch.js";
+import {
+  type FromKeeper,
+  type Launch,
+  machineNow,
+  NOT_FOUND,
+  NOT_RUNNABLE,
+  type ToKeeper,
+} from "./keeper-messages.js";
 
 const KILLED_BY_SIGNAL = 128;
+
+// Whoever kills all processes called node or synod must miss this one, or the command would live on.
+process.title = "volume-keeper";
 
 const clock = new NodeClock();
 let command: ChildProcess | null = null;

@@ -1,3 +1,4 @@
+// What the command inherits.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { planLaunch } from "./launch.js";

@@ -5,23 +5,13 @@ import { delimiter, join } from "node:path";
 import { printableLine } from "../../base/printable.js";
 import type { AllSettings, Given } from "../daemon/settings.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { NOT_FOUND, NOT_RUNNABLE } from "./keeper-messages.js";
-import { isInside } from "./places.js";
+import { type Launch, NOT_FOUND, NOT_RUNNABLE } from "./keeper-messages.js";
+import { isInside, pathOutside } from "./places.js";
 
 /** The cluster's settings, with its secret and tokens, and the socket that speaks for this service. */
 const OF_SUPERVISOR = /^(?:SYNOD_|NOTIFY_SOCKET$)/;
 const OF_BUCKET =
   /^AWS_(?:ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|PROFILE|DEFAULT_PROFILE|CONFIG_FILE|SHARED_CREDENTIALS_FILE|WEB_IDENTITY_TOKEN_FILE|ROLE_|CONTAINER_)/;
-
-export interface Launch {
-  readonly file: string;
-  readonly args: readonly string[];
-  /** The command enters it by its path, which leads into the mount if it is in the volume. */
-  readonly cwd: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
-  /** Without `--user`, it is null. */
-  readonly user: { readonly uid: number; readonly gid: number } | null;
-}
 
 /** Adds to `warnings`. Throws `UsageError` or `CommandFailed`. */
 export function planLaunch(
@@ -42,7 +32,7 @@ export function planLaunch(
     ([name]) => !OF_SUPERVISOR.test(name) && !ofBucket.includes(name),
   );
   const given = settings.get("user");
-  const { variables = {}, user = null } = given === undefined ? {} : accountOf(given);
+  const { variables = {}, user = null } = given === undefined ? {} : accountOf(given, pathOutside(volume));
   return { file, args, cwd: process.cwd(), env: { ...Object.fromEntries(inherited), ...variables }, user };
 }
 
@@ -74,15 +64,18 @@ function mayAccess(path: string, mode: number): boolean {
 }
 
 /** A number needs no entry in the user database, as in a container. */
-function accountOf({ text, source }: Given): {
+function accountOf(
+  { text, source }: Given,
+  path: string,
+): {
   readonly variables?: Launch["env"];
   readonly user?: Launch["user"];
 } {
   if (process.getuid?.() !== 0)
     throw new UsageError(`${source} needs root: remove it, and the command runs as the present user`);
   const [user = "", group] = text.split(/:(.*)/s);
-  const [name, , uid = user, ownGid, , home] = entryOf("passwd", user);
-  const gid = group === undefined ? (ownGid ?? uid) : (entryOf("group", group)[2] ?? group);
+  const [name, , uid = user, ownGid, , home] = entryOf("passwd", user, path);
+  const gid = group === undefined ? (ownGid ?? uid) : (entryOf("group", group, path)[2] ?? group);
   const isId = (id: string): boolean => /^\d+$/.test(id) && Number(id) < 2 ** 31;
   if (!isId(uid))
     throw new UsageError(
@@ -99,7 +92,10 @@ function accountOf({ text, source }: Given): {
   };
 }
 
-function entryOf(database: "passwd" | "group", key: string): string[] {
-  const { status, stdout } = spawnSync("getent", [database, "--", key], { encoding: "utf8" });
+function entryOf(database: "passwd" | "group", key: string, path: string): string[] {
+  const { status, stdout } = spawnSync("getent", [database, "--", key], {
+    encoding: "utf8",
+    env: { PATH: path },
+  });
   return status === 0 ? stdout.trim().split(":") : [];
 }

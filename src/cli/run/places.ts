@@ -2,7 +2,7 @@
 // for its own mount never returns, and the mount must not hide the user's files unnoticed.
 import { lstatSync, readdirSync, readlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, dirname, join, resolve } from "node:path";
+import { basename, delimiter, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../../base/shell-words.js";
 import type { DatabaseOptions } from "../../database/program/api.js";
@@ -40,6 +40,14 @@ function isInVolume(place: string): boolean {
 export function isInside(path: string, folder: string): boolean {
   const prefix = join(folder, "/");
   return [resolve(path), realPlace(path)].some((place) => join(place, "/").startsWith(prefix));
+}
+
+/** `PATH` for the supervisor's own helpers. The command's may have folders in the volume, such as a virtualenv. */
+export function pathOutside(volume: string): string {
+  return (process.env.PATH ?? "/usr/bin:/bin")
+    .split(delimiter)
+    .filter((folder) => !isInside(folder, volume))
+    .join(delimiter);
 }
 
 /** Throws `UsageError`. */

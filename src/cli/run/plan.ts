@@ -11,7 +11,8 @@ import { splitList } from "../format/lists.js";
 import { millisecondsIn, optionalUrl, replicaOptions, strayWarnings, tlsOf } from "../sql/server/plan.js";
 import { orStandard } from "../sql/server/settings.js";
 import { adminTokens } from "../sql/token.js";
-import { type Launch, planLaunch } from "./launch.js";
+import type { Launch } from "./keeper-messages.js";
+import { planLaunch } from "./launch.js";
 import { checkPlaces, realPlace } from "./places.js";
 import { RUN_SETTINGS } from "./settings.js";
 

@@ -34,6 +34,10 @@ export class Reporter {
     this.#logger.warn({}, text);
   };
 
+  hasAlarm(subject: Subject): boolean {
+    return this.#alarms.has(subject);
+  }
+
   /** Null clears it. */
   alarm(subject: Subject, text: string | null): void {
     const before = this.#alarms.get(subject) ?? null;

@@ -1,40 +1,44 @@
 // `synod run`: runs one supervisor in this process until it stops.
 //   1. `prepare`     checks all that it can before the replica joins: the settings, the command, and the mount
-//   2. `serve`       opens the ports, starts the replica, and once that is ready, the supervisor
+//   2. `serve`       opens the ports, and starts the replica
+//   3. `supervise`   stands by, or runs the command, once the replica is ready
 import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
-import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
 import { sleep } from "../../base/wait.js";
+import type { ReplicatedDatabase } from "../../database/index.js";
 import { openSupervisedDatabase } from "../../database/open-database.js";
+import { peekInto } from "../../library/node/directory/whose-directory.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { VOLUME_SIZES } from "../../volume/files/sizes.js";
 import { Forwarder } from "../../volume/forward/forwarder.js";
 import { Relay } from "../../volume/forward/relay.js";
-import { Peers } from "../../volume/ownership/peers.js";
+import { ASK_MS } from "../../volume/ownership/owner-watch.js";
+import { type PeerDatabase, Peers } from "../../volume/ownership/peers.js";
 import type { SupervisorPorts } from "../../volume/ownership/ports.js";
 import { Supervisor } from "../../volume/ownership/supervisor.js";
 import { connectionTo, MAX_AGE_MS } from "../../volume/store/database-connection.js";
 import { diskOf } from "../../volume/store/disk-space.js";
 import { NotAVolume } from "../../volume/store/schema.js";
 import { type CallC, openCLibrary } from "../daemon/c-library.js";
+import { leaveLogBlocking } from "../daemon/log-output.js";
 import type { AllSettings } from "../daemon/settings.js";
 import { compileEarly, keepHeapSmall, memoryLimit } from "../daemon/v8-tuning.js";
 import { CommandFailed } from "../failures.js";
 import { type Daemon, runDaemon } from "../sql/server/run-daemon.js";
 import { hasData } from "../stored/data-dir-failure.js";
 import { openAdminPorts, type Supervised } from "./administration.js";
+import { MountFailed } from "./device.js";
 import { tryMount } from "./mount.js";
 import { hidesFiles, notEmpty } from "./places.js";
 import { planRun, type RunPlan } from "./plan.js";
 import { addVolumeMetrics, Reporter } from "./reporter.js";
+import { connectionsPerPort, resetOnCloseWith } from "./sockets.js";
 import { KeptWorkplace } from "./workplace.js";
 
 const CHECK_MS = 1000;
 const PROBE_MS = 3000;
-const MAX_CONNECTIONS = 10_000;
-/** For the replica's files and its peers. */
-const RESERVED_DESCRIPTORS = 512;
+
+const clock = new NodeClock();
 
 interface Prepared extends RunPlan {
   readonly call: CallC;
@@ -60,8 +64,13 @@ async function prepare(settings: AllSettings, words: readonly string[]): Promise
     );
   });
   tryMount(call, plan.volume);
-  const { dataDir } = plan.database;
+  const { dataDir, discover } = plan.database;
+  if (discover === undefined && ((await peekInto(dataDir))?.identity?.cluster?.members.length ?? 0) > 1)
+    throw new CommandFailed(
+      `${dataDir} belongs to a cluster: give --discover and the other settings that it had before`,
+    );
   if (hidesFiles(plan.volume) && !(await hasData(dataDir))) throw notEmpty(plan.volume, dataDir);
+  leaveLogBlocking(call);
   return { ...plan, call };
 }
 
@@ -70,11 +79,17 @@ async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Pro
   // Before the replica's thread starts, which is tuned too.
   keepHeapSmall(memoryLimit());
   compileEarly();
-  const clock = new NodeClock();
   const reporter = new Reporter(logger, plan.volume, (alarm, isRaised) => database.setAlarm(alarm, isRaised));
-  const shared = { maxConnections: connectionsPerPort(plan), warn: reporter.warnRarely };
+  const { forwards, call } = plan;
+  const shared = { maxConnections: connectionsPerPort(forwards.length + 1), warn: reporter.warnRarely };
   const relay = plan.relay && (await Relay.open({ ...shared, place: plan.relay, tls: tls! }));
-  const forwarder = new Forwarder({ ...shared, forwards: plan.forwards, relay, clock });
+  const forwarder = new Forwarder({
+    ...shared,
+    forwards,
+    relay,
+    clock,
+    resetOnClose: resetOnCloseWith(call),
+  });
   await forwarder.listen();
   const database = openSupervisedDatabase({ ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics });
   const supervised: Supervised = { database, ports: null, isStopping: false };
@@ -85,53 +100,17 @@ async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Pro
     supervised.isStopping = true;
     forwarder.stopListening();
   });
+  const untilReady = async (): Promise<void> => {
+    await openAdminPorts(supervised, plan, settings, daemon);
+    await database.ready();
+    await untilReplicated(database, plan, reporter);
+  };
   try {
-    await Promise.race([
-      stop,
-      crashed,
-      openAdminPorts(supervised, plan, settings, daemon).then(() => database.ready()),
-    ]);
+    await Promise.race([stop, crashed, untilReady()]);
     if (supervised.isStopping) return;
-    const { call, launch, failoverTimeoutMs, shutdownTimeoutMs } = plan;
-    const isLone = plan.database.discover === undefined;
-    const rootOwner = launch.user ?? { uid: process.getuid!(), gid: process.getgid!() };
-    const ports: SupervisorPorts = {
-      settings: {
-        failoverTimeoutMs,
-        shutdownTimeoutMs,
-        isLone,
-        relayPort: relay?.port ?? 0,
-        rootOwner,
-        sizes: VOLUME_SIZES,
-      },
-      clock,
-      connection: connectionTo(database),
-      peers: new Peers(database),
-      runId: randomUUID(),
-      disk: diskOf(plan.database.dataDir, clock),
-      async open(files, giveUp) {
-        reporter.checkHiddenFiles();
-        return new KeptWorkplace(
-          { ...plan, call, clock, warn: (text) => logger.warn({}, text) },
-          files,
-          giveUp,
-        );
-      },
-      report: reporter.onEvent,
-    };
-    const supervisor = new Supervisor(ports);
-    supervised.ports = ports;
-    forwarder.serve(supervisor, ports.peers);
-    addVolumeMetrics(metrics, supervisor);
-    void stop.then(() => supervisor.stop());
-    logger.info({}, "ready to run the command, or to stand by");
-    void systemd.ready();
-    const watching = Promise.all([
-      watchMachine(reporter, supervisor, clock),
-      watchRelay(reporter, forwarder, clock),
-    ]);
-    const status = await Promise.race([crashed, supervisor.ended, watching.then(([never]) => never)]);
-    process.exitCode = supervised.isStopping ? 0 : (status ?? 0);
+    supervised.ports = portsOf(plan, database, relay?.port ?? 0, reporter);
+    await Promise.race([crashed, supervise(plan, supervised.ports, forwarder, reporter, daemon)]);
+    if (supervised.isStopping) process.exitCode = 0;
   } catch (error) {
     throw error instanceof NotAVolume
       ? new CommandFailed(`${plan.database.dataDir}: ${error.message}`)
@@ -142,27 +121,94 @@ async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Pro
   }
 }
 
-async function watchMachine(reporter: Reporter, supervisor: Supervisor, clock: Clock): Promise<never> {
+/** After an import or a restore, one disk is a majority until another replica has copied the volume. */
+async function untilReplicated(
+  database: ReplicatedDatabase,
+  plan: RunPlan,
+  reporter: Reporter,
+): Promise<void> {
+  const leastVoters = Math.min(2, plan.database.discover?.size ?? 1);
+  while (database.members().filter(({ isVoter }) => isVoter).length < leastVoters) {
+    reporter.warnRarely(
+      "the command waits until a second replica has copied the volume: start the others, or give --cluster-size 1",
+    );
+    await sleep(clock, ASK_MS);
+  }
+}
+
+function portsOf(
+  plan: Prepared,
+  database: ReplicatedDatabase & PeerDatabase,
+  relayPort: number,
+  reporter: Reporter,
+): SupervisorPorts {
+  const { launch, failoverTimeoutMs, shutdownTimeoutMs } = plan;
+  const isLone = plan.database.discover === undefined;
+  const rootOwner = launch.user ?? { uid: process.getuid!(), gid: process.getgid!() };
+  return {
+    settings: { failoverTimeoutMs, shutdownTimeoutMs, isLone, relayPort, rootOwner, sizes: VOLUME_SIZES },
+    clock,
+    connection: connectionTo(database),
+    peers: new Peers(database),
+    runId: randomUUID(),
+    disk: diskOf(plan.database.dataDir, clock),
+    async open(files, giveUp) {
+      reporter.checkHiddenFiles();
+      return new KeptWorkplace({ ...plan, clock, warn: reporter.warnRarely }, files, giveUp);
+    },
+    report: reporter.onEvent,
+  };
+}
+
+async function supervise(
+  plan: Prepared,
+  ports: SupervisorPorts,
+  forwarder: Forwarder,
+  reporter: Reporter,
+  daemon: Daemon,
+): Promise<void> {
+  const supervisor = new Supervisor(ports);
+  forwarder.serve(supervisor, ports.peers);
+  addVolumeMetrics(daemon.metrics, supervisor);
+  void daemon.stop.then(() => supervisor.stop());
+  daemon.logger.info({}, "ready to run the command, or to stand by");
+  void daemon.systemd.ready();
+  const watching = [watchMachine(plan, reporter, supervisor), watchRelay(reporter, forwarder)];
+  process.exitCode = (await Promise.race([supervisor.ended, ...watching])) ?? 0;
+  if (supervisor.hasStoppedBadly)
+    throw new CommandFailed(
+      "the command's last changes may not be committed, but no client was told of those: next time, stop the owner while the others still run",
+    );
+}
+
+async function watchMachine(
+  { call, volume }: Prepared,
+  reporter: Reporter,
+  supervisor: Supervisor,
+): Promise<never> {
   for (; ; await sleep(clock, CHECK_MS)) {
     reporter.checkFailures(supervisor);
-    if (supervisor.term === null) reporter.checkHiddenFiles();
+    if (supervisor.term !== null) continue;
+    reporter.checkHiddenFiles();
+    if (reporter.hasAlarm("mount")) reporter.alarm("mount", obstacleToMounting(call, volume));
+  }
+}
+
+function obstacleToMounting(call: CallC, volume: string): string | null {
+  try {
+    tryMount(call, volume);
+    return null;
+  } catch (error) {
+    if (error instanceof MountFailed) return error.message;
+    throw error;
   }
 }
 
 /** One failure may be of an owner that has just died. */
-async function watchRelay(reporter: Reporter, forwarder: Forwarder, clock: Clock): Promise<never> {
+async function watchRelay(reporter: Reporter, forwarder: Forwarder): Promise<never> {
   for (let last: string | null = null; ; await sleep(clock, PROBE_MS)) {
     const problem = await forwarder.probe();
     reporter.alarm("relay", problem === last ? problem : null);
     last = problem;
   }
-}
-
-/** A connection takes two descriptors, and the replica must never lack one. The relay's port counts too. */
-function connectionsPerPort({ forwards }: RunPlan): number {
-  const limit = Number(
-    /^Max open files\s+(\d+)/m.exec(readFileSync("/proc/self/limits", "latin1"))?.[1] ?? Infinity,
-  );
-  const share = Math.floor((limit - RESERVED_DESCRIPTORS) / 2 / (forwards.length + 1));
-  return Math.max(1, Math.min(MAX_CONNECTIONS, share));
 }

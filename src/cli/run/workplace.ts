@@ -10,6 +10,7 @@ import type { CallC } from "../daemon/c-library.js";
 import { Descendants } from "./descendants.js";
 import { type FromKeeper, machineNow, NOT_RUNNABLE, type ToKeeper } from "./keeper-messages.js";
 import { mount } from "./mount.js";
+import { volumeAt } from "./mount-table.js";
 import type { RunPlan } from "./plan.js";
 
 const KEEPER = fileURLToPath(new URL("keeper.js", import.meta.url));
@@ -26,6 +27,7 @@ export class KeptWorkplace implements Workplace {
   /** They include the keeper. If that dies, the command and its descendants are still among them. */
   readonly #descendants: Descendants;
   readonly #unmount: () => void;
+  readonly #giveUp: (cause: unknown) => void;
   #isEnded = false;
   #onMessage = (_message: FromKeeper): void => {};
 
@@ -33,6 +35,7 @@ export class KeptWorkplace implements Workplace {
   constructor(options: WorkplaceOptions, files: FileSystem, giveUp: (cause: unknown) => void) {
     const { call, volume } = options;
     this.#options = options;
+    this.#giveUp = giveUp;
     this.#descendants = new Descendants(call, () => this.#keeper.pid);
     this.#unmount = mount(call, volume, files, giveUp);
     // In a session of its own, it goes on when the terminal stops the supervisor.
@@ -54,6 +57,10 @@ export class KeptWorkplace implements Workplace {
   }
 
   keepUntil(leaseEnd: number): void {
+    const { volume } = this.#options;
+    // The kernel reports no lazy unmount while a file is open, and new files would go to the directory beneath.
+    if (!this.#isEnded && volumeAt(volume) !== process.pid)
+      this.#giveUp(new Error(`somebody has unmounted ${volume}`));
     // In this order, a pause between the two readings only shortens the lease.
     this.#tell({ kind: "keepUntil", machineMs: machineNow() + leaseEnd - this.#options.clock.now() });
   }

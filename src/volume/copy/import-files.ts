@@ -23,8 +23,8 @@ const ZEROS = Buffer.alloc(PIECE_BYTES);
 /** `directory` must be without links. Rejects with `CopyFailed`, `FileError`, or the error of a file. */
 export async function importFiles(ports: FilePorts, directory: string): Promise<Copied> {
   const root = Buffer.from(directory);
-  const before = fingerprintOf(root);
   const files = await FileSystem.takeOver(ports, CLAIM, { uid: 0, gid: 0 });
+  const before = fingerprintOf(root);
   const copy = new Import(files);
   await copy.fill(ROOT, root, lstatSync(root, { bigint: true }));
   if (fingerprintOf(root) !== before)

@@ -109,7 +109,10 @@ export class Committer {
     this.#inFlight = sent;
     this.#open = { batch: new Batch(), waiters: [] };
     this.#commit(sent.batch).then(() => {
-      if (this.#recent.bytes >= sizes.cachedBytes) [this.#older, this.#recent] = [this.#recent, new Batch()];
+      if (this.#recent.bytes >= sizes.cachedBytes) {
+        this.#older = this.#recent;
+        this.#recent = new Batch();
+      }
       this.#recent.absorb(sent.batch);
       this.#inFlight = null;
       for (const resolve of sent.waiters) resolve();

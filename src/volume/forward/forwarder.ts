@@ -16,8 +16,8 @@ import type { Supervisor } from "../ownership/supervisor.js";
 import type { Term } from "../ownership/term.js";
 import { Gate } from "./gate.js";
 import { type Hello, KEEP_ALIVE_MS, type Relay, Reply } from "./relay.js";
-import { type Client, splice } from "./splice.js";
-import { connectToTarget } from "./target.js";
+import { type ResetOnClose, splice } from "./splice.js";
+import { connectToTarget, type Origin } from "./target.js";
 
 const HOLD_MS = 60_000;
 const FIRST_PAUSE_MS = 10;
@@ -39,7 +39,13 @@ export interface ForwarderOptions {
   readonly clock: Clock;
   /** For each port. */
   readonly maxConnections: number;
+  readonly resetOnClose: ResetOnClose;
   warn(text: string): void;
+}
+
+/** Whoever has connected to a forwarded port, or the standby that relays for them. */
+interface Client extends Origin {
+  readonly socket: Socket;
 }
 
 export class Forwarder {
@@ -56,7 +62,7 @@ export class Forwarder {
   constructor(options: ForwarderOptions) {
     this.#options = options;
     if (options.relay !== null)
-      options.relay.onHello = (client, hello) => void this.#takeRelayed(client, hello);
+      options.relay.onHello = (socket, hello) => void this.#takeRelayed(socket, hello);
   }
 
   /** Rejects with `ListenError`. */
@@ -116,14 +122,13 @@ export class Forwarder {
     relay?.close();
     const deadline = clock.now() + LAST_ANSWERS_MS;
     while (this.#clients.size > 0 && clock.now() < deadline) await sleep(clock, FIRST_PAUSE_MS);
-    for (const client of this.#clients.keys()) client.reset();
+    for (const client of this.#clients.keys()) client.socket.destroy();
     this.#stopSweeping();
   }
 
   async #take(socket: Socket, position: number): Promise<void> {
     const arrivedAt = plainAddress(socket.localAddress);
-    const reset = (): void => void (socket.destroyed || socket.resetAndDestroy());
-    const client = { socket, arrivedAt, isRemote: !isLoopback({ host: arrivedAt }), reset };
+    const client = { socket, arrivedAt, isRemote: !isLoopback({ host: arrivedAt }) };
     await this.#hold(client, position, (timeoutMs) => {
       const term = this.#cluster?.supervisor.term;
       return term && term.state !== "standby"
@@ -132,8 +137,8 @@ export class Forwarder {
     });
   }
 
-  async #takeRelayed(client: Client, { claim, position, isProbe }: Hello): Promise<void> {
-    const { socket } = client;
+  async #takeRelayed(socket: Socket, { claim, position, isRemote, isProbe }: Hello): Promise<void> {
+    const client = { socket, arrivedAt: plainAddress(socket.localAddress), isRemote };
     const term = this.#cluster?.supervisor.term;
     if (term?.claim !== claim) return void socket.destroy();
     const hasForward = this.#options.forwards[position] !== undefined;
@@ -156,8 +161,9 @@ export class Forwarder {
     position: number,
     attempt: (timeoutMs: number) => Promise<string | null>,
   ): Promise<void> {
-    const { clock, forwards, warn } = this.#options;
+    const { clock, forwards, resetOnClose, warn } = this.#options;
     const { socket } = client;
+    resetOnClose(socket, true);
     this.#clients.set(client, null);
     socket.on("error", () => socket.destroy()).on("close", () => this.#clients.delete(client));
     const deadline = clock.now() + HOLD_MS;
@@ -168,7 +174,8 @@ export class Forwarder {
         warn(
           `a client of ${hostPortText(forwards[position]!.listen)} has waited for a minute in vain: ${obstacle}`,
         );
-        return client.reset();
+        socket.destroy();
+        return;
       }
       await sleep(clock, pauseMs);
     }
@@ -193,7 +200,7 @@ export class Forwarder {
     this.#clients.set(client, term);
     this.#watch(term);
     if (reply !== null) client.socket.write(reply);
-    splice(client, server, new Gate(term));
+    splice(client.socket, server, new Gate(term), this.#options.resetOnClose);
     return null;
   }
 
@@ -202,7 +209,8 @@ export class Forwarder {
     if (this.#watchedTerms.has(term)) return;
     this.#watchedTerms.add(term);
     term.signal.addEventListener("abort", () => {
-      if (term.hasGivenUp) for (const [client, its] of this.#clients) if (its === term) client.reset();
+      if (term.hasGivenUp)
+        for (const [client, its] of this.#clients) if (its === term) client.socket.destroy();
     });
   }
 
@@ -214,7 +222,7 @@ export class Forwarder {
     const reply = await inTime(this.#options.clock, timeoutMs, dialed.reply);
     client.socket.off("close", giveUp);
     if (reply === Reply.accepted && !client.socket.destroyed && !dialed.socket.destroyed) {
-      splice(client, dialed.socket, null);
+      splice(client.socket, dialed.socket, null, this.#options.resetOnClose);
       return null;
     }
     giveUp();

@@ -5,7 +5,6 @@ import { type HostPort, plainAddress } from "../../base/host-port.js";
 import { listenAt } from "../../library/for-products/files.js";
 import { SecureLinks, worded } from "../../library/for-products/links.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
-import type { Client } from "./splice.js";
 
 const HANDSHAKE_MS = 5000;
 const HELLO_BYTES = 256;
@@ -13,7 +12,7 @@ export const KEEP_ALIVE_MS = 30_000;
 
 /** JSON, padded with spaces. It travels between releases, so fields can only be added. */
 export interface Hello {
-  /** That of the owner's epoch, so the clone of a cluster never reaches the original. */
+  /** That of the owner's epoch, so no other process takes the connection, such as a later one on its port. */
   readonly claim: string;
   /** Of the `--forward`. */
   readonly position: number;
@@ -39,10 +38,8 @@ export class Relay {
     keepAlive: true,
     keepAliveInitialDelay: KEEP_ALIVE_MS,
   });
-  /** By their origin. Only the socket beneath TLS can be reset. */
-  readonly #accepted = new Map<string, Socket>();
   #links!: SecureLinks;
-  onHello = (client: Client, _hello: Hello): void => client.reset();
+  onHello = (socket: Socket, _hello: Hello): void => void socket.destroy();
 
   /** Rejects with `ListenError`. */
   static async open({ place, tls, maxConnections, warn }: RelayOptions): Promise<Relay> {
@@ -60,7 +57,7 @@ export class Relay {
       },
     });
     relay.#server.maxConnections = maxConnections;
-    relay.#server.on("connection", (socket) => relay.#accept(socket));
+    relay.#server.on("connection", (socket) => relay.#links.accept(socket));
     await listenAt(relay.#server, { ...place, isDualStack: true }, "relayed connections");
     relay.#server.on("error", ({ message }) => warn(`the relay port cannot accept a connection: ${message}`));
     return relay;
@@ -101,29 +98,12 @@ export class Relay {
     this.#links.close();
   }
 
-  #accept(socket: Socket): void {
-    const origin = originOf(socket);
-    this.#accepted.set(origin, socket);
-    socket.once("close", () => this.#accepted.get(origin) === socket && this.#accepted.delete(origin));
-    this.#links.accept(socket);
-  }
-
   async #greet(socket: Socket): Promise<void> {
-    const beneath = this.#accepted.get(originOf(socket));
     socket.setTimeout(HANDSHAKE_MS, () => socket.destroy());
     const hello = parseHello(await readBytes(socket, HELLO_BYTES));
-    if (hello === null || beneath === undefined) return void socket.destroy();
-    socket.setTimeout(0);
-    const reset = (): void => void (beneath.destroyed || beneath.resetAndDestroy());
-    this.onHello(
-      { socket, arrivedAt: plainAddress(socket.localAddress), isRemote: hello.isRemote, reset },
-      hello,
-    );
+    if (hello === null) socket.destroy();
+    else this.onHello(socket.setTimeout(0), hello);
   }
-}
-
-function originOf({ remoteAddress, remotePort, localAddress }: Socket): string {
-  return `${remoteAddress} ${remotePort} ${localAddress}`;
 }
 
 /** A replica that was given this port for a peer's has the right certificate, but sends something else. */

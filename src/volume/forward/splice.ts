@@ -1,6 +1,7 @@
 // Joins two connections, with backpressure in both directions. Rule: a connection that has not ended in order is reset,
-// because some protocols take the end of the stream for a confirmation.
+// even if this process is killed, because some protocols take the end of the stream for a confirmation.
 import type { Socket } from "node:net";
+import { finished } from "node:stream";
 import type { Gate } from "./gate.js";
 
 /** The source pauses when so much is in the gate, or waits for a slow client. */
@@ -8,46 +9,59 @@ const MAX_HELD_BYTES = 256 << 10;
 /** How long a client may stay silent after the command has ended its stream. */
 const HALF_CLOSED_TIMEOUT_MS = 60_000;
 
-/** Whoever has connected to a forwarded port, or the standby that relays for them. */
-export interface Client {
-  readonly socket: Socket;
-  /** The address of this machine at which it has arrived. */
-  readonly arrivedAt: string;
-  /** Whether the client itself has come through another address than a loopback one. */
-  readonly isRemote: boolean;
-  reset(): void;
-}
+/** Says whether closing a socket, with or without TLS, resets its connection. It ignores one that is closed. */
+export type ResetOnClose = (socket: Socket, isOn: boolean) => void;
 
-/** Without a gate, `server` is the relay to the owner, which has one. */
-export function splice(client: Client, server: Socket, gate: Gate | null): void {
-  const { socket } = client;
+/** `client` must already reset on close. Without a gate, `server` is the relay to the owner, which has one. */
+export function splice(client: Socket, server: Socket, gate: Gate | null, resetOnClose: ResetOnClose): void {
   const pass = (bytes: number, send: () => void): void => (gate === null ? send() : gate.hold(bytes, send));
   const regulate = (): void => {
-    if ((gate?.heldBytes ?? 0) + socket.writableLength > MAX_HELD_BYTES) server.pause();
+    if ((gate?.heldBytes ?? 0) + client.writableLength > MAX_HELD_BYTES) server.pause();
     else server.resume();
   };
-  let hasEnded = false;
+  const reset = (): void => {
+    resetOnClose(client, true);
+    client.destroy();
+  };
+  const resetAfterOutput = (): void =>
+    pass(0, () =>
+      client.writableEnded ? finished(client, { readable: false }, reset) : client.write("", reset),
+    );
+
   server.on("data", (bytes: Buffer) => {
     pass(bytes.length, () => {
-      if (socket.writable) socket.write(bytes);
+      if (client.writable) client.write(bytes);
       regulate();
     });
     regulate();
   });
-  const onEnd = (): void => {
-    hasEnded = true;
-    pass(0, () => socket.end().setTimeout(HALF_CLOSED_TIMEOUT_MS, () => socket.destroy()));
-  };
-  if (server.readableEnded) onEnd();
-  else server.on("end", onEnd);
+  client.on("drain", regulate);
+  whenEnded(server, () =>
+    pass(0, () =>
+      client.end(() => {
+        resetOnClose(client, false);
+        client.setTimeout(HALF_CLOSED_TIMEOUT_MS, () => client.destroy());
+      }),
+    ),
+  );
   server.on("close", () => {
-    // Otherwise the client's own end would stay unread.
-    socket.unpipe(server).resume();
-    if (!hasEnded) pass(0, () => socket.write("", client.reset));
+    client.unpipe(server);
+    // A client that goes on writing has to learn that nobody reads it.
+    if (server.readableEnded) client.once("data", resetAfterOutput).resume();
+    else resetAfterOutput();
   });
-  socket.on("drain", regulate);
+
+  resetOnClose(server, true);
+  server.on("finish", () => resetOnClose(server, false));
   // After an orderly end, the server may still have to get the last of what the client has sent.
-  socket.on("close", () => (socket.readableEnded && hasEnded ? server.destroySoon() : server.destroy()));
-  socket.pipe(server);
+  client.on("close", () =>
+    client.readableEnded && server.readableEnded ? server.destroySoon() : server.destroy(),
+  );
+  client.pipe(server);
   regulate();
+}
+
+function whenEnded(socket: Socket, task: () => void): void {
+  if (socket.readableEnded) task();
+  else socket.once("end", task);
 }

@@ -3,12 +3,16 @@
 import { connect, isIP, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { type HostPort, isLoopback } from "../../base/host-port.js";
-import type { Client } from "./splice.js";
 
 /** The queue of a program that accepts nothing may be full. */
 const CONNECT_TIMEOUT_MS = 3000;
 
-type Origin = Pick<Client, "arrivedAt" | "isRemote">;
+export interface Origin {
+  /** The address of this machine at which the client, or the standby that relays for it, has arrived. */
+  readonly arrivedAt: string;
+  /** Whether the client itself has come through another address than a loopback one. */
+  readonly isRemote: boolean;
+}
 
 const LOCAL: Origin = { arrivedAt: "127.0.0.1", isRemote: false };
 

@@ -8,7 +8,11 @@ import { ANYONE, readTenure, readTenureAgain, type Tenure } from "../store/tenur
 import { ASK_MS, OwnerWatch } from "./owner-watch.js";
 import type { Answers, Question } from "./peers.js";
 import type { SupervisorPorts } from "./ports.js";
+import { askBriefly } from "./switchover.js";
 import { Term } from "./term.js";
+
+/** Supervisors that are stopped together get their signals within this time. */
+const SIGNAL_SPREAD_MS = 500;
 
 const STANDBY: CommandReport = { state: "standby", restarts: 0, gate: { count: 0, totalMs: 0 } };
 
@@ -24,6 +28,8 @@ export class Supervisor {
   #seen: { readonly tenure: Tenure | null; readonly since: number } | null = null;
   /** After a term, the other machines get the first chance. */
   #abstainsUntil = Number.NEGATIVE_INFINITY;
+  /** Whether it had to give up while it was stopping, so that the command's last changes may be lost. */
+  hasStoppedBadly = false;
   /** Null while it stands by. */
   term: Term | null = null;
   /** Resolves after `stop`, or with the command's status if this supervisor is alone. Rejects if it cannot go on. */
@@ -82,13 +88,26 @@ export class Supervisor {
       this.#claims += 1;
       this.term = new Term(this.#ports, vacancy.last, `${runId}-${this.#claims}`);
       const { hasOwned, status, mountFailure } = await this.term.ended;
+      this.hasStoppedBadly = signal.aborted && this.term.hasGivenUp && this.term.hasRunCommand;
       this.term = null;
       if (settings.isLone && mountFailure !== null) throw mountFailure.cause;
       if (settings.isLone && status !== null) return status;
       if (hasOwned) this.#abstainsUntil = clock.now() + settings.failoverTimeoutMs;
     }
     if (this.#failure !== null) throw this.#failure.cause;
+    if (!settings.isLone) await this.#outlastOwner();
     return null;
+  }
+
+  /** If all are stopped at once, the owner needs a majority for what its command writes last. */
+  async #outlastOwner(): Promise<void> {
+    const { clock, peers, settings } = this.#ports;
+    const deadline = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
+    await sleep(clock, SIGNAL_SPREAD_MS);
+    for (; clock.now() < deadline; await sleep(clock, ASK_MS)) {
+      const asking = peers.members().map(({ id }) => askBriefly(this.#ports, id, { kind: "report" }));
+      if (!(await Promise.all(asking)).some((report) => report?.state === "stopping")) return;
+    }
   }
 
   async #findVacancy(): Promise<{ readonly last: Tenure | null } | null> {

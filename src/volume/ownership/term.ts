@@ -76,6 +76,10 @@ export class Term {
     return this.signal.aborted && !this.#isReleased;
   }
 
+  get hasRunCommand(): boolean {
+    return this.#starts > 0;
+  }
+
   get state(): CommandReport["state"] {
     if (this.signal.aborted || this.#files === null) return "standby";
     if (this.#leaving.signal.aborted) return "stopping";

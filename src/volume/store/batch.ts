@@ -40,7 +40,7 @@ export class Batch {
     return chunk;
   }
 
-  /** Takes on the inodes and chunks of a later batch, which no longer changes. It is for reading, and has no entries. */
+  /** Takes on the inodes and chunks of a later batch, which no longer changes. Entries are left out. */
   absorb(later: Batch): void {
     for (const [id, inode] of later.inodes) this.setInode(id, inode);
     for (const [id, from] of later.cuts) this.cut(id, from, 0);

@@ -7,7 +7,8 @@ export const READ_TIMEOUT_MS = 250;
 /** For the database. An owner is the only writer, and catches up each second, so its reads need no round trip. */
 export const MAX_AGE_MS = 2000;
 
-export function connectionTo(database: ReplicatedDatabase): Connection & { close(): void } {
+/** It ends with the database. */
+export function connectionTo(database: ReplicatedDatabase): Connection {
   // A read on the writer's connection would wait for its commit.
   const reader = database.connectSync({ readonly: true, timeout: READ_TIMEOUT_MS });
   const writer = database.connectSync();
@@ -17,10 +18,6 @@ export function connectionTo(database: ReplicatedDatabase): Connection & { close
   return {
     read: async (sql, ...values) => read(sql, ...values),
     transact: <T>(work: (run: Run) => T) => transaction.async(work) as Promise<T>,
-    close() {
-      reader.close();
-      writer.close();
-    },
   };
 }
 
