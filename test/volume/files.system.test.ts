@@ -6,8 +6,9 @@ import { test } from "node:test";
 import { openDatabase } from "../../src/database/index.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
-import { run } from "../support/process.js";
+import { run, startSynod } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
+import { until } from "../support/until.js";
 import { LoneVolume, synod } from "./lone.js";
 
 const TREE = JSON.stringify(join(ROOT, "src/paxos"));
@@ -113,9 +114,10 @@ test("an import that fails leaves nothing, and one that was cut short is refused
   const busy = await synod([...args, volume.dataDir]).finally(() => clearInterval(writer));
   assert.match(busy.stderr, /has changed during the import/);
   assert.deepEqual(readdirSync(volume.dataDir), []);
-  assert.equal((await synod([...args, volume.dataDir])).status, 0);
-  await change(volume, "UPDATE volume_head SET successor = NULL");
-  assert.match((await synod(volume.args("true"))).stderr, /the import of this volume has not finished/);
+  const interrupted = startSynod([...args, volume.dataDir]);
+  await until(() => readdirSync(volume.dataDir).length > 1, undefined, { everyMs: 1 });
+  await interrupted.stop("SIGINT");
+  assert.match((await synod(volume.args("true"))).stderr, /the import into .* has not finished/);
 });
 
 test("extract writes nothing outside its directory, whatever names the backup has", async () => {

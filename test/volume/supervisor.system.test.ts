@@ -124,7 +124,8 @@ test("a connection that breaks on one side is reset on the other, also when the 
   const port = await freePort();
   const target = await freePort();
   const server = `require("net").createServer((socket) => socket
-    .on("data", (text) => (String(text) === "close" ? socket.destroy() : socket.write("got")))
+    .on("data", (text) => (String(text) === "close" ? socket.destroy() : String(text) === "more" || socket.write("got")))
+    .on("end", () => console.log("ended"))
     .on("error", ({ code }) => console.log(code))).listen(${target}, "127.0.0.1")`;
   const running = volume.start(
     'exec "$NODE" -e "$SERVER"',
@@ -140,6 +141,14 @@ test("a connection that breaks on one side is reset on the other, also when the 
   };
   (await dial("half an upload", "data")).resetAndDestroy();
   await running.line("ECONNRESET");
+  // The supervisor finds the last data and the reset together.
+  const hasty = await dial("an upload", "data");
+  running.process.kill("SIGSTOP");
+  await new Promise((resolve) => hasty.write("more", resolve));
+  await once(hasty.resetAndDestroy(), "close");
+  running.process.kill("SIGCONT");
+  await until(() => running.lines.filter((line) => /^(ECONNRESET|EPIPE|ended)$/.test(line)).length === 2);
+  assert.ok(!running.lines.includes("ended"), running.output);
 
   const writer = await dial("close", "end");
   writer.on("error", () => {});

@@ -143,12 +143,18 @@ export class SupervisedRun {
   /** Each process exits when its supervisor has ended. */
   async #stopsTogether(): Promise<void> {
     const { world, dice, hosts, reach } = this.#stage;
+    // The standbys have to learn who the owner is.
+    await world.sleep(500);
     const { running } = this.#commands;
     const stop = async (id: number): Promise<void> => {
       const host = hosts.get(id)!;
       const supervisor = this.#supervisors.get(host)!;
       await world.sleep(dice.below(300));
       await host.thread.call(async () => supervisor.stop());
+      const maySleep =
+        host === running!.host && this.#ports.get(host)!.settings.failoverTimeoutMs === USUAL_TIMEOUT_MS;
+      if (maySleep && dice.chance(0.5))
+        await host.thread.block().then((unblock) => world.sleep(2000).then(unblock));
       await supervisor.ended;
       world.kill(id);
     };

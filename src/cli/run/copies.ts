@@ -25,6 +25,7 @@ import { CommandFailed, explained } from "../failures.js";
 import { counted } from "../format/counted.js";
 import { apartFromArchive } from "../sql/restore.js";
 import { hasData } from "../stored/data-dir-failure.js";
+import { markedAsImporting, refuseUnfinishedImport } from "./import-mark.js";
 import { moveAside } from "./places.js";
 
 export async function importVolume(directory: string, dataDir: string): Promise<void> {
@@ -34,6 +35,7 @@ export async function importVolume(directory: string, dataDir: string): Promise<
     throw new CommandFailed(
       `${directory} is a data directory of Synod: give the program's own files, and the new data directory in --data-dir`,
     );
+  refuseUnfinishedImport(dataDir);
   if (await hasData(dataDir))
     throw new CommandFailed(
       `${dataDir} already contains data: move it aside, or choose another --data-dir. To add files to a volume, copy them into its mount on the owner`,
@@ -46,15 +48,17 @@ export async function importVolume(directory: string, dataDir: string): Promise<
   await makeDirectory(dataDir);
   const before = readdirSync(dataDir);
   let isOwn = false;
-  const copied = await withConnection({ dataDir }, (connection) => {
-    const clock = new NodeClock();
-    const over = new AbortController();
-    const { signal } = over;
-    const giveUp = (cause: unknown): void => over.abort(cause);
-    const ports = { connection, clock, signal, giveUp, sizes: VOLUME_SIZES, disk: diskOf(dataDir, clock) };
-    isOwn = true;
-    return untilCanceled(importFiles(ports, source), signal).finally(() => over.abort());
-  }).catch((error: unknown) => {
+  const copied = await markedAsImporting(dataDir, () =>
+    withConnection({ dataDir }, (connection) => {
+      const clock = new NodeClock();
+      const over = new AbortController();
+      const { signal } = over;
+      const giveUp = (cause: unknown): void => over.abort(cause);
+      const ports = { connection, clock, signal, giveUp, sizes: VOLUME_SIZES, disk: diskOf(dataDir, clock) };
+      isOwn = true;
+      return untilCanceled(importFiles(ports, source), signal).finally(() => over.abort());
+    }),
+  ).catch((error: unknown) => {
     // Unless another process had the directory first, the next attempt is to find it as it was.
     for (const name of isOwn ? readdirSync(dataDir) : [])
       if (!before.includes(name)) rmSync(join(dataDir, name), { recursive: true });

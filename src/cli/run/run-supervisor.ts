@@ -28,11 +28,12 @@ import { type Daemon, runDaemon } from "../sql/server/run-daemon.js";
 import { hasData } from "../stored/data-dir-failure.js";
 import { openAdminPorts, type Supervised } from "./administration.js";
 import { MountFailed } from "./device.js";
+import { refuseUnfinishedImport } from "./import-mark.js";
 import { tryMount } from "./mount.js";
 import { hidesFiles, notEmpty } from "./places.js";
 import { planRun, type RunPlan } from "./plan.js";
 import { addVolumeMetrics, Reporter } from "./reporter.js";
-import { connectionsPerPort, resetOnCloseWith } from "./sockets.js";
+import { connectionsPerPort, socketControlWith } from "./sockets.js";
 import { KeptWorkplace } from "./workplace.js";
 
 const CHECK_MS = 1000;
@@ -65,6 +66,7 @@ async function prepare(settings: AllSettings, words: readonly string[]): Promise
   });
   tryMount(call, plan.volume);
   const { dataDir, discover } = plan.database;
+  refuseUnfinishedImport(dataDir);
   if (discover === undefined && ((await peekInto(dataDir))?.identity?.cluster?.members.length ?? 0) > 1)
     throw new CommandFailed(
       `${dataDir} belongs to a cluster: give --discover and the other settings that it had before`,
@@ -88,7 +90,7 @@ async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Pro
     forwards,
     relay,
     clock,
-    resetOnClose: resetOnCloseWith(call),
+    control: socketControlWith(call),
   });
   await forwarder.listen();
   const database = openSupervisedDatabase({ ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics });

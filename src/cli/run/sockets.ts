@@ -1,9 +1,12 @@
 // What the forwarded ports need of Linux, beyond what Node.js offers.
 import { readFileSync } from "node:fs";
-import type { ResetOnClose } from "../../volume/forward/splice.js";
+import type { Socket } from "node:net";
+import { constants } from "node:os";
+import type { SocketControl } from "../../volume/forward/splice.js";
 import type { CallC } from "../daemon/c-library.js";
 
 const SOL_SOCKET = 1;
+const SO_ERROR = 4;
 const SO_LINGER = 13;
 const MAX_CONNECTIONS = 10_000;
 /** For the replica's files and its peers. */
@@ -14,14 +17,24 @@ interface WithHandle {
   readonly _handle?: { readonly fd: number } | null;
 }
 
-/** The kernel then resets the connection whoever closes it, even for a process that is killed. */
-export function resetOnCloseWith(call: CallC): ResetOnClose {
-  return (socket, isOn) => {
-    const descriptor = (socket as WithHandle)._handle?.fd ?? -1;
-    if (socket.destroyed || descriptor < 0) return;
-    // `linger`: whether to wait for unsent data, and for how many seconds.
-    const linger = Buffer.from(Int32Array.of(Number(isOn), 0).buffer);
-    call("setsockopt", descriptor, SOL_SOCKET, SO_LINGER, linger, linger.length);
+export function socketControlWith(call: CallC): SocketControl {
+  const bytesOf = (...words: number[]): Buffer => Buffer.from(Int32Array.from(words).buffer);
+  const descriptorOf = (socket: Socket): number =>
+    socket.destroyed ? -1 : ((socket as WithHandle)._handle?.fd ?? -1);
+  return {
+    // The kernel does it, so it also holds for a process that is killed.
+    resetOnClose(socket, isOn) {
+      const descriptor = descriptorOf(socket);
+      // `linger`: whether to wait for unsent data, and for how many seconds.
+      const linger = bytesOf(Number(isOn), 0);
+      if (descriptor >= 0) call("setsockopt", descriptor, SOL_SOCKET, SO_LINGER, linger, linger.length);
+    },
+    wasReset(socket) {
+      const descriptor = descriptorOf(socket);
+      const error = bytesOf(0);
+      if (descriptor >= 0) call("getsockopt", descriptor, SOL_SOCKET, SO_ERROR, error, bytesOf(error.length));
+      return error.readInt32LE() === constants.errno.ECONNRESET;
+    },
   };
 }
 

@@ -1,4 +1,4 @@
-// Copies a directory into a new volume, which it only reads. Supervisors refuse the volume until that has finished.
+// Copies a directory into a new volume, which it only reads.
 import { createHash } from "node:crypto";
 import {
   type BigIntStats,
@@ -13,10 +13,10 @@ import type { FilePorts } from "../files/context.js";
 import { FileSystem } from "../files/file-system.js";
 import { commitAsOwner } from "../store/owner-commit.js";
 import { CHUNK_BYTES, ROOT } from "../store/records.js";
-import { ANYONE, amendTenure, IMPORTER } from "../store/tenure.js";
+import { ANYONE, amendTenure } from "../store/tenure.js";
 import { type Copied, CopyFailed, pathIn } from "./copying.js";
 
-const CLAIM = { epoch: 1, claim: "import", member: IMPORTER, relayPort: 0, timeoutMs: 0 };
+const CLAIM = { epoch: 1, claim: "import", member: ANYONE, relayPort: 0, timeoutMs: 0 };
 const PIECE_BYTES = 64 * CHUNK_BYTES;
 const ZEROS = Buffer.alloc(PIECE_BYTES);
 

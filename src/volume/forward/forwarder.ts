@@ -16,7 +16,7 @@ import type { Supervisor } from "../ownership/supervisor.js";
 import type { Term } from "../ownership/term.js";
 import { Gate } from "./gate.js";
 import { type Hello, KEEP_ALIVE_MS, type Relay, Reply } from "./relay.js";
-import { type ResetOnClose, splice } from "./splice.js";
+import { type SocketControl, splice } from "./splice.js";
 import { connectToTarget, type Origin } from "./target.js";
 
 const HOLD_MS = 60_000;
@@ -39,7 +39,7 @@ export interface ForwarderOptions {
   readonly clock: Clock;
   /** For each port. */
   readonly maxConnections: number;
-  readonly resetOnClose: ResetOnClose;
+  readonly control: SocketControl;
   warn(text: string): void;
 }
 
@@ -161,9 +161,9 @@ export class Forwarder {
     position: number,
     attempt: (timeoutMs: number) => Promise<string | null>,
   ): Promise<void> {
-    const { clock, forwards, resetOnClose, warn } = this.#options;
+    const { clock, forwards, control, warn } = this.#options;
     const { socket } = client;
-    resetOnClose(socket, true);
+    control.resetOnClose(socket, true);
     this.#clients.set(client, null);
     socket.on("error", () => socket.destroy()).on("close", () => this.#clients.delete(client));
     const deadline = clock.now() + HOLD_MS;
@@ -200,7 +200,7 @@ export class Forwarder {
     this.#clients.set(client, term);
     this.#watch(term);
     if (reply !== null) client.socket.write(reply);
-    splice(client.socket, server, new Gate(term), this.#options.resetOnClose);
+    splice(client.socket, server, new Gate(term), this.#options.control);
     return null;
   }
 
@@ -222,7 +222,7 @@ export class Forwarder {
     const reply = await inTime(this.#options.clock, timeoutMs, dialed.reply);
     client.socket.off("close", giveUp);
     if (reply === Reply.accepted && !client.socket.destroyed && !dialed.socket.destroyed) {
-      splice(client.socket, dialed.socket, null, this.#options.resetOnClose);
+      splice(client.socket, dialed.socket, null, this.#options.control);
       return null;
     }
     giveUp();

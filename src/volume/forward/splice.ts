@@ -9,11 +9,28 @@ const MAX_HELD_BYTES = 256 << 10;
 /** How long a client may stay silent after the command has ended its stream. */
 const HALF_CLOSED_TIMEOUT_MS = 60_000;
 
-/** Says whether closing a socket, with or without TLS, resets its connection. It ignores one that is closed. */
-export type ResetOnClose = (socket: Socket, isOn: boolean) => void;
+/** What Node.js lacks. Both work with and without TLS, and ignore a socket that is closed. */
+export interface SocketControl {
+  /** Says whether closing the socket resets its connection. */
+  resetOnClose(socket: Socket, isOn: boolean): void;
+  /** Node.js 20 takes a reset right behind data for the end of the stream. It can be asked once. */
+  wasReset(socket: Socket): boolean;
+}
 
 /** `client` must already reset on close. Without a gate, `server` is the relay to the owner, which has one. */
-export function splice(client: Socket, server: Socket, gate: Gate | null, resetOnClose: ResetOnClose): void {
+export function splice(client: Socket, server: Socket, gate: Gate | null, control: SocketControl): void {
+  const { resetOnClose, wasReset } = control;
+  /** Those that have ended their streams in order. */
+  const ended = new Set<Socket>();
+  const whenEnded = (socket: Socket, task: () => void): void => {
+    const onEnd = (): void => {
+      if (wasReset(socket)) return void socket.destroy();
+      ended.add(socket);
+      task();
+    };
+    if (socket.readableEnded) onEnd();
+    else socket.once("end", onEnd);
+  };
   const pass = (bytes: number, send: () => void): void => (gate === null ? send() : gate.hold(bytes, send));
   const regulate = (): void => {
     if ((gate?.heldBytes ?? 0) + client.writableLength > MAX_HELD_BYTES) server.pause();
@@ -47,21 +64,15 @@ export function splice(client: Socket, server: Socket, gate: Gate | null, resetO
   server.on("close", () => {
     client.unpipe(server);
     // A client that goes on writing has to learn that nobody reads it.
-    if (server.readableEnded) client.once("data", resetAfterOutput).resume();
+    if (ended.has(server)) client.once("data", resetAfterOutput).resume();
     else resetAfterOutput();
   });
 
   resetOnClose(server, true);
   server.on("finish", () => resetOnClose(server, false));
   // After an orderly end, the server may still have to get the last of what the client has sent.
-  client.on("close", () =>
-    client.readableEnded && server.readableEnded ? server.destroySoon() : server.destroy(),
-  );
-  client.pipe(server);
+  client.on("close", () => (ended.size === 2 ? server.destroySoon() : server.destroy()));
+  client.pipe(server, { end: false });
+  whenEnded(client, () => server.end());
   regulate();
-}
-
-function whenEnded(socket: Socket, task: () => void): void {
-  if (socket.readableEnded) task();
-  else socket.once("end", task);
 }

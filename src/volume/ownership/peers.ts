@@ -38,6 +38,10 @@ export class Peers {
     return this.#database.members();
   }
 
+  isConnected(member: number): boolean {
+    return this.#database.status().connected.includes(member);
+  }
+
   /** Resolves with null if that member's supervisor does not answer. */
   async ask<Asked extends Question>(member: number, question: Asked): Promise<Answers[Asked["kind"]] | null> {
     const answer = await this.#database.askSupervisor(member, encodeUtf8(JSON.stringify(question)));

@@ -95,18 +95,25 @@ export class Supervisor {
       if (hasOwned) this.#abstainsUntil = clock.now() + settings.failoverTimeoutMs;
     }
     if (this.#failure !== null) throw this.#failure.cause;
-    if (!settings.isLone) await this.#outlastOwner();
+    await this.#outlastOwner();
     return null;
   }
 
   /** If all are stopped at once, the owner needs a majority for what its command writes last. */
   async #outlastOwner(): Promise<void> {
     const { clock, peers, settings } = this.#ports;
+    const owner =
+      this.tenure?.successor === null && this.tenure.member !== peers.self ? this.tenure.member : null;
+    if (owner === null) return;
     const deadline = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
     await sleep(clock, SIGNAL_SPREAD_MS);
-    for (; clock.now() < deadline; await sleep(clock, ASK_MS)) {
-      const asking = peers.members().map(({ id }) => askBriefly(this.#ports, id, { kind: "report" }));
-      if (!(await Promise.all(asking)).some((report) => report?.state === "stopping")) return;
+    let heardAt = clock.now();
+    for (; clock.now() < deadline && peers.isConnected(owner); await sleep(clock, ASK_MS)) {
+      const report = await askBriefly(this.#ports, owner, { kind: "report" });
+      if (report !== null) heardAt = clock.now();
+      // One that is only slow to answer still has its lease.
+      if (report === null ? clock.now() > heardAt + settings.failoverTimeoutMs : report.state !== "stopping")
+        return;
     }
   }
 

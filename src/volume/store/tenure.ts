@@ -1,12 +1,10 @@
 // Who owns a volume, as its database records it. Rule: every change is made in a transaction that checks the epoch
 // (M4), and may be repeated if its outcome is unknown.
 import type { Connection, Run } from "./connection.js";
-import { checkFormat, IDENTIFICATION, isVolume, NotAVolume } from "./schema.js";
+import { checkFormat, IDENTIFICATION, isVolume } from "./schema.js";
 
 /** A released volume without a named successor is for anyone. No member has this id. */
 export const ANYONE = 0;
-/** The member of an epoch that an import has begun. */
-export const IMPORTER = -1;
 
 export interface Tenure {
   readonly epoch: number;
@@ -44,10 +42,6 @@ export async function readTenureAgain(connection: Connection): Promise<Tenure> {
   );
   const [format, epoch, claim, member, relayPort, timeoutMs, successor, failures] = row!;
   checkFormat(Number(format));
-  if (Number(member) === IMPORTER && successor === null)
-    throw new NotAVolume(
-      "the import of this volume has not finished: delete its data directory, and import again",
-    );
   return {
     epoch: Number(epoch),
     claim: String(claim),
