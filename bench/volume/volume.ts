@@ -129,7 +129,10 @@ async function printHandovers(supervisors: Supervisors): Promise<void> {
   const switchovers: number[] = [];
   for (let i = 0; i < ROUNDS; i += 1) {
     const next = ((await supervisors.settle()) % IDS.length) + 1;
-    switchovers.push(await seconds(() => supervisors.admin(next, `/switchover?member=r${next}`, "POST")));
+    const startsBefore = starts();
+    const switched = supervisors.admin(next, `/switchover?member=r${next}`, "POST");
+    switchovers.push(await seconds(() => until(() => starts() > startsBefore)));
+    await switched;
     // The former owner lets the others go first for a while.
     await sleep(6000);
     const owner = await supervisors.settle();

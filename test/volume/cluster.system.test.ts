@@ -160,7 +160,8 @@ test("three supervisors", (t) =>
         async () => {
           const owner = await hosts.owner();
           await onOwner("touch broken; sync broken");
-          await hosts.admin(owner, "switchover", `h${others(owner)[0]}`);
+          const { stderr } = await hosts.admin(owner, "switchover", `h${others(owner)[0]}`);
+          assert.match(stderr, /the command has ended on that replica before it listened/);
           await hosts.until(async () => /keeps ending/.test(await alarms(owner)));
           await hosts.until(
             () =>

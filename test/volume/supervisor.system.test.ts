@@ -68,6 +68,18 @@ test("on SIGTERM the command can write its last changes, and one that ignores th
   assert.equal(await volume.shell("cat file"), "last\n");
 });
 
+test("an application behind a shell that dies of SIGTERM, as with npm start, gets the signal and its time", async () => {
+  const volume = new LoneVolume();
+  const application =
+    "trap 'sleep 0.5; echo saved >file; exit' TERM; echo running; while :; do sleep 0.05; done";
+  const running = volume.start('bash -c "$APPLICATION"; echo unreached', [], {
+    env: { APPLICATION: application },
+  });
+  await running.line("running");
+  assert.equal(await running.stop("SIGTERM"), 0, running.output);
+  assert.equal(await volume.shell("cat file"), "saved\n");
+});
+
 test("the command dies with its lease, its keeper or its supervisor, and a dead mount is removed", async () => {
   const volume = new LoneVolume();
   const running = volume.start(
@@ -125,7 +137,7 @@ test("a connection that breaks on one side is reset on the other, also when the 
   const target = await freePort();
   const server = `require("net").createServer((socket) => socket
     .on("data", (text) => (String(text) === "close" ? socket.destroy() : String(text) === "more" || socket.write("got")))
-    .on("end", () => console.log("ended"))
+    .on("end", () => socket.bytesRead > 0 && console.log("ended"))
     .on("error", ({ code }) => console.log(code))).listen(${target}, "127.0.0.1")`;
   const running = volume.start(
     'exec "$NODE" -e "$SERVER"',
@@ -170,7 +182,7 @@ test("with --user, the command has no privileges, secrets or descriptors of the 
     ls -l /proc/$$/fd | grep -e fuse -e /data/ -e " 3 -> " | wc -l; grep -o " $0 .*nosuid,nodev" /proc/mounts | wc -l`;
   const output = await volume.shell(script, ["--user", "nobody"], { env });
   const denied = await volume.shell("touch own; ! touch file 2>&1", ["--user", "12:34"]).catch(String);
-  assert.match(denied, /cannot touch 'own': Permission denied/);
+  assert.match(denied, /cannot create files there.*cannot touch 'own': Permission denied/s);
   assert.equal(output, `${`${NOBODY}\n`.repeat(4)}OWN=kept\n0\n1\n`);
 });
 
@@ -239,4 +251,19 @@ test("the command does not start while another program has its port", async (t) 
   );
   assert.deepEqual([status, stdout], [126, ""]);
   assert.match(stderr, /another process listens at/);
+});
+
+test("a command that does not listen raises an alarm, and does not count as running", async () => {
+  const metrics = `http://127.0.0.1:${await freePort()}`;
+  const forward = `127.0.0.1:${await freePort()}=127.0.0.1:${await freePort()}`;
+  const running = new LoneVolume().start("sleep 600", [
+    "--forward",
+    forward,
+    "--listen-metrics-urls",
+    metrics,
+  ]);
+  await running.line(/the command runs, but does not listen at/);
+  const { stdout } = await synod(["admin", metrics, "status"]);
+  assert.equal(await running.stop("SIGTERM"), 0);
+  assert.match(stdout, /The command is starting.*Alarm on replica 1: the command runs, but does not listen/s);
 });

@@ -1,7 +1,7 @@
 // The mount, the keeper and the command of one term. The command and its keeper are processes of their own, so they go
 // on while the supervisor is paused. The command answers clients through the gate, and never syncs.
 import { Gate } from "../../src/volume/forward/gate.js";
-import type { Command, Workplace } from "../../src/volume/ownership/ports.js";
+import type { Command, StartEvents, Workplace } from "../../src/volume/ownership/ports.js";
 import type { Term } from "../../src/volume/ownership/term.js";
 import { trace } from "../search/current-run.js";
 import type { DriftingClock } from "./drifting-clock.js";
@@ -72,7 +72,7 @@ export class SimulatedWorkplace implements Workplace {
     });
   }
 
-  start(onStart: () => void): Command {
+  start({ onStart, onListening }: StartEvents): Command {
     const { world, dice } = this.#stage;
     const commands = this.#commands;
     const machine = this.host.life.id;
@@ -99,6 +99,7 @@ export class SimulatedWorkplace implements Workplace {
     this.#work(() => isRunning).catch((error: Error) => isRunning && !this.#isOver && world.fail(error));
     if (commands.isBroken) world.time.after(5, () => end(1));
     onStart();
+    if (!commands.isBroken) onListening();
     const ignoresSignal = dice.chance(0.3);
     return {
       ended: exited.then((status) => this.#acting.then(() => this.host.inThread(status))),

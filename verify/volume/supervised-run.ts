@@ -167,8 +167,8 @@ export class SupervisedRun {
     const { world, dice, reach } = this.#stage;
     const { running } = this.#commands;
     const to = dice.pick(world.holders.filter((id) => id !== running!.host.life.id));
-    // After quick failures, a start waits.
-    await world.sleep(QUICK_MS + 1000);
+    // The successor has to have caught up.
+    await world.sleep(2000);
     const since = world.time.now();
     assert.ok(await this.#switchOver(dice.pick(world.ids), to), "switchesOver: it fails on a calm cluster");
     const ms = world.time.now() - since;

@@ -8,6 +8,7 @@ import type { CallC } from "../daemon/c-library.js";
 const PR_SET_CHILD_SUBREAPER = 36;
 const WNOHANG = 1;
 const POLL_MS = 5;
+const GRACEFUL_POLL_MS = 25;
 /** The process has ended, or is another user's. */
 const OUT_OF_REACH: readonly unknown[] = ["ENOENT", "ESRCH", "EPERM", "EACCES"];
 
@@ -66,6 +67,12 @@ export class Descendants {
         orNullIfOutOfReach(() => process.kill(pid, "SIGKILL"));
       }
     }
+  }
+
+  /** Asks them to end, and resolves when all are gone, which may take a `kill`. */
+  async terminate(): Promise<void> {
+    for (const { pid } of this.#list()) orNullIfOutOfReach(() => process.kill(pid, "SIGTERM"));
+    while (this.reap()) await sleep(GRACEFUL_POLL_MS);
   }
 
   /** Collects the orphans that have ended. Returns whether any descendant was there. */

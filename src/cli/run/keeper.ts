@@ -21,6 +21,7 @@ process.title = "volume-keeper";
 
 const clock = new NodeClock();
 let command: ChildProcess | null = null;
+let isTerminating = false;
 let leaseEnd = 0;
 let timer: unknown;
 const descendants = new Descendants(await openCLibrary(), () => command?.pid);
@@ -47,7 +48,8 @@ function start({ file, args, cwd, env, user }: Launch): void {
   command.on("error", onError);
   command.once("exit", async (code, signal) => {
     command = null;
-    await descendants.end();
+    // The shell of `npm start` dies of SIGTERM without passing it on to the application.
+    await (isTerminating ? descendants.terminate() : descendants.end());
     tell({ kind: "ended", status: code ?? KILLED_BY_SIGNAL + constants.signals[signal!] });
   });
 }
@@ -59,8 +61,10 @@ async function exit(): Promise<never> {
 
 process.on("message", (message: ToKeeper) => {
   if (message.kind === "start") start(message.launch);
-  else if (message.kind === "terminate") command?.kill("SIGTERM");
-  else if (message.kind === "kill") descendants.kill();
+  else if (message.kind === "terminate") {
+    isTerminating = true;
+    command?.kill("SIGTERM");
+  } else if (message.kind === "kill") descendants.kill();
   else {
     leaseEnd = message.machineMs;
     clock.cancel(timer);

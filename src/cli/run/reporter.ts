@@ -6,13 +6,14 @@ import { messageOf } from "../../base/thrown.js";
 import type { OwnerEvent } from "../../volume/ownership/ports.js";
 import type { Supervisor } from "../../volume/ownership/supervisor.js";
 import { FAILURES_PER_TURN, QUICK_MS } from "../../volume/ownership/term.js";
+import { counted } from "../format/counted.js";
 import { hidesFiles, moveAside } from "./places.js";
 
 /** A warning that each client could cause is logged at most so often. */
 const REPEAT_MS = 60_000;
 const MAX_RECENT_WARNINGS = 100;
 
-type Subject = "hiddenFiles" | "mount" | "failures" | "relay";
+type Subject = "hiddenFiles" | "mount" | "failures" | "listening" | "relay";
 
 export class Reporter {
   readonly #logger: Logger;
@@ -78,6 +79,8 @@ function textOf(event: Exclude<OwnerEvent, { readonly kind: "mountFailed" }>): s
       const wait = `, and waits ${durationText(event.waitMs)} until the last command is sure to have ended`;
       return `this replica owns the volume now, in epoch ${event.epoch}${event.waitMs === 0 ? "" : wait}`;
     }
+    case "pauses":
+      return `the command starts in ${durationText(event.ms)}, because it has failed ${counted(event.failures, "time")} in a row`;
     case "started":
       return "the command has started";
     case "ended":
@@ -107,7 +110,7 @@ export function addVolumeMetrics(registry: Registry, supervisor: Supervisor): vo
     });
   };
   add("is_owner", "1 if this replica owns the volume.", ({ state }) => Number(state !== "standby"));
-  add("command_running", "1 if the command runs on this machine.", ({ state }) =>
+  add("command_running", "1 if the command runs on this machine, and has listened.", ({ state }) =>
     Number(state === "running"),
   );
   add("command_restarts_total", "Restarts of the command under this owner.", ({ restarts }) => restarts);

@@ -18,6 +18,7 @@ import type { SupervisorPorts } from "../../volume/ownership/ports.js";
 import { Supervisor } from "../../volume/ownership/supervisor.js";
 import { connectionTo, MAX_AGE_MS } from "../../volume/store/database-connection.js";
 import { diskOf } from "../../volume/store/disk-space.js";
+import { ROOT } from "../../volume/store/records.js";
 import { NotAVolume } from "../../volume/store/schema.js";
 import { type CallC, openCLibrary } from "../daemon/c-library.js";
 import { leaveLogBlocking } from "../daemon/log-output.js";
@@ -38,6 +39,8 @@ import { KeptWorkplace } from "./workplace.js";
 
 const CHECK_MS = 1000;
 const PROBE_MS = 3000;
+const GROUP_WRITES = 0o020;
+const OTHERS_WRITE = 0o002;
 
 const clock = new NodeClock();
 
@@ -156,7 +159,17 @@ function portsOf(
     disk: diskOf(plan.database.dataDir, clock),
     async open(files, giveUp) {
       reporter.checkHiddenFiles();
-      return new KeptWorkplace({ ...plan, clock, warn: reporter.warnRarely }, files, giveUp);
+      const { uid, gid, mode } = await files.contents.attributes(ROOT);
+      if (
+        launch.user &&
+        uid !== launch.user.uid &&
+        (mode & (gid === launch.user.gid ? GROUP_WRITES : OTHERS_WRITE)) === 0
+      )
+        reporter.warnRarely(
+          `${plan.volume} belongs to user ${uid}, so the command cannot create files there: on this machine, give it to the command's user with chown -R`,
+        );
+      const alarm = (text: string | null): void => reporter.alarm("listening", text);
+      return new KeptWorkplace({ ...plan, clock, warn: reporter.warnRarely, alarm }, files, giveUp);
     },
     report: reporter.onEvent,
   };

@@ -3,9 +3,10 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Clock } from "../../base/clock.js";
 import { hostPortText } from "../../base/host-port.js";
+import { sleep } from "../../base/wait.js";
 import type { FileSystem } from "../../volume/files/file-system.js";
 import { connectToTarget } from "../../volume/forward/target.js";
-import type { Command, Workplace } from "../../volume/ownership/ports.js";
+import type { Command, StartEvents, Workplace } from "../../volume/ownership/ports.js";
 import type { CallC } from "../daemon/c-library.js";
 import { Descendants } from "./descendants.js";
 import { type FromKeeper, machineNow, NOT_RUNNABLE, type ToKeeper } from "./keeper-messages.js";
@@ -14,11 +15,16 @@ import { volumeAt } from "./mount-table.js";
 import type { RunPlan } from "./plan.js";
 
 const KEEPER = fileURLToPath(new URL("keeper.js", import.meta.url));
+const MAX_PROBE_PAUSE_MS = 250;
+/** A command that does not listen after this time raises an alarm. */
+const LISTEN_MS = 20_000;
 
 export interface WorkplaceOptions extends Pick<RunPlan, "volume" | "launch" | "forwards"> {
   readonly call: CallC;
   readonly clock: Clock;
   warn(text: string): void;
+  /** Null clears it. */
+  alarm(text: string | null): void;
 }
 
 export class KeptWorkplace implements Workplace {
@@ -65,11 +71,17 @@ export class KeptWorkplace implements Workplace {
     this.#tell({ kind: "keepUntil", machineMs: machineNow() + leaseEnd - this.#options.clock.now() });
   }
 
-  start(onStart: () => void): Command {
+  start({ onStart, onListening }: StartEvents): Command {
     const { launch, warn } = this.#options;
+    let hasEnded = false;
     const ended = new Promise<number>((resolve) => {
       this.#onMessage = (message) => {
-        if (message.kind === "started") return onStart();
+        if (message.kind === "started") {
+          onStart();
+          this.#watchPort(() => hasEnded || this.#isEnded, onListening).catch(this.#giveUp);
+          return;
+        }
+        hasEnded = true;
         if (message.problem !== undefined) warn(`the command cannot be started: ${message.problem}`);
         resolve(message.status);
       };
@@ -98,6 +110,26 @@ export class KeptWorkplace implements Workplace {
     this.#descendants.kill();
     this.#unmount();
   };
+
+  async #watchPort(isOver: () => boolean, onListening: () => void): Promise<void> {
+    const { forwards, clock, alarm } = this.#options;
+    const target = forwards[0]?.target;
+    const since = clock.now();
+    while (target !== undefined && !isOver()) {
+      const socket = await connectToTarget(target);
+      if (!(socket instanceof Error)) {
+        socket.destroy();
+        break;
+      }
+      if (clock.now() > since + LISTEN_MS)
+        alarm(
+          `the command runs, but does not listen at ${hostPortText(target)}: make it listen there, or correct --forward`,
+        );
+      await sleep(clock, Math.min(MAX_PROBE_PAUSE_MS, 10 + (clock.now() - since) / 10));
+    }
+    alarm(null);
+    if (!isOver()) onListening();
+  }
 
   /** Clients would reach that program instead of the command, and be told of changes that are not in the volume. */
   async #findOtherListener(): Promise<string | null> {

@@ -17,7 +17,7 @@ export interface Administered<Control extends AdminControl = AdminControl> {
   /** It still serves, but is to get no further clients. */
   isStopping?(): boolean;
   metrics(): Promise<MetricsText>;
-  /** Only for a volume. Resolves when its command has started on that member. */
+  /** Only for a volume. Resolves when its command listens on that member. */
   switchOver?(member: number): Promise<void>;
   /** The port of a database runs in the replica's thread, so it answers even while the program does not. */
   readonly database?: {

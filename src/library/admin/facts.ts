@@ -16,7 +16,7 @@ export interface MemberReport {
 
 /** What the supervisor of a volume says about its command. It travels between releases too. */
 export interface CommandReport {
-  /** An owner is `starting` while it waits for its predecessor's lease to end, and while it mounts. */
+  /** An owner is `starting` while it waits for its predecessor's lease to end, and until its command listens. */
   readonly state: "standby" | "starting" | "running" | "restarting" | "stopping";
   /** The next two count from when this supervisor has become the owner, and are 0 on a standby. */
   readonly restarts: number;

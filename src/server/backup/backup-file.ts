@@ -141,7 +141,7 @@ async function noBackup(path: string, file: DiskFile): Promise<BadBackup> {
   return new BadBackup(
     isFromDirectory
       ? `${path} is a snapshot file from a data directory, which lacks the id of its cluster, or a backup of a program: ` +
-          "for a server, create one with synod snapshot save; for a database, use synod sql restore; " +
+          "for a server, create one with synod snapshot save; for a database or a volume, use synod sql restore; " +
           "for objects or a state machine, pass it as the restore option"
       : `${path} is truncated, or was changed: use another copy, or save it again`,
   );

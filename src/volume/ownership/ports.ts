@@ -30,12 +30,18 @@ export interface Command {
   kill(): void;
 }
 
+export interface StartEvents {
+  /** It is not called for a command that cannot be started, and clients are sent to it only afterwards. */
+  onStart(): void;
+  /** It accepts connections on the first forwarded port, or there is none. */
+  onListening(): void;
+}
+
 /** The mount of one term, and the keeper of its commands. */
 export interface Workplace {
   /** The keeper kills the command at that time on the supervisor's clock, even if the supervisor is stuck (M6). */
   keepUntil(leaseEnd: number): void;
-  /** `onStart` is not called for a command that cannot be started, and clients are sent to it only afterwards. */
-  start(onStart: () => void): Command;
+  start(events: StartEvents): Command;
   /**
    * Kills the command, and unmounts. It is called once. It must force the unmount before it waits for the command,
    * because a process cannot die while its request has no answer, and after giving up none gets one.
@@ -46,6 +52,7 @@ export interface Workplace {
 export type OwnerEvent =
   | { readonly kind: "tookOver"; readonly epoch: number; readonly waitMs: number }
   | { readonly kind: "mountFailed"; readonly cause: unknown }
+  | { readonly kind: "pauses"; readonly ms: number; readonly failures: number }
   | { readonly kind: "started" }
   | { readonly kind: "ended"; readonly status: number; readonly failures: number }
   | { readonly kind: "released"; readonly successor: number }

@@ -1,10 +1,13 @@
 // Moves the command to another member, for an operator who may ask any supervisor.
 import { inTime, sleep } from "../../base/wait.js";
+import type { CommandReport } from "../../library/for-products/admin.js";
 import type { Answers, Question } from "./peers.js";
 import type { SupervisorPorts } from "./ports.js";
 
 const ANSWER_TIMEOUT_MS = 750;
 const POLL_MS = 25;
+/** As long as a client waits for a command to listen. */
+const START_TIMEOUT_MS = 60_000;
 
 type Ports = Pick<SupervisorPorts, "clock" | "peers" | "settings">;
 
@@ -20,12 +23,12 @@ export function askBriefly<Asked extends Question>(
   return inTime(clock, ANSWER_TIMEOUT_MS, peers.ask(member, question));
 }
 
-/** Resolves when the command has started on `successor`. */
+/** Resolves when the command listens on `successor`. */
 export async function switchOver(ports: Ports, successor: number): Promise<void> {
   const { clock, peers, settings } = ports;
-  const isRunningThere = async (): Promise<boolean> =>
-    (await askBriefly(ports, successor, { kind: "report" }))?.state === "running";
-  if (await isRunningThere()) return;
+  const stateThere = async (): Promise<CommandReport["state"] | undefined> =>
+    (await askBriefly(ports, successor, { kind: "report" }))?.state;
+  if ((await stateThere()) === "running") return;
   if ((await askBriefly(ports, successor, { kind: "canOwn" })) !== true)
     throw new SwitchoverFailed(
       "that replica is down, stopping or catching up, so the command stays where it is: wait until it is ready, or choose another one",
@@ -38,11 +41,15 @@ export async function switchOver(ports: Ports, successor: number): Promise<void>
     throw new SwitchoverFailed(
       "no other replica has answered that it runs the command: look at the status, and try again",
     );
-  const deadline = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
-  while (!(await isRunningThere())) {
-    if (clock.now() >= deadline)
+  const takenBy = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
+  for (let state = await stateThere(); state !== "running"; state = await stateThere()) {
+    if (state === "restarting")
       throw new SwitchoverFailed(
-        "the command was told to stop, but does not run on that replica yet: look at the status, and at that replica's log",
+        "the command has ended on that replica before it listened: look at its output there, or switch back",
+      );
+    if (clock.now() >= takenBy + (state === "starting" ? START_TIMEOUT_MS : 0))
+      throw new SwitchoverFailed(
+        "the command was told to stop, but does not listen on that replica yet: look at the status, and at that replica's log",
       );
     await sleep(clock, POLL_MS);
   }

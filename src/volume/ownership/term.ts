@@ -47,7 +47,9 @@ export class Term {
   #status: number | null = null;
   #isReleased = false;
   #isRunning = false;
+  #isListening = false;
   #starts = 0;
+  #restarts = 0;
   readonly #gate = { count: 0, totalMs: 0 };
   /** How often in a row the command has ended soon after its start, under any owner. */
   failures: number;
@@ -87,8 +89,11 @@ export class Term {
     return this.#status === null ? "starting" : "restarting";
   }
 
+  /** To operators, a command is running only once it listens. */
   report(): CommandReport {
-    return { state: this.state, restarts: Math.max(0, this.#starts - 1), gate: { ...this.#gate } };
+    const isPending = this.state === "running" && !this.#isListening;
+    const pending = this.#restarts === 0 ? "starting" : "restarting";
+    return { state: isPending ? pending : this.state, restarts: this.#restarts, gate: { ...this.#gate } };
   }
 
   /** Ends the command in order, and releases the volume. */
@@ -123,7 +128,7 @@ export class Term {
   async #run(last: Tenure | null): Promise<Outcome> {
     const work = async (): Promise<void> => {
       if (!(await this.#takeOver(last))) return;
-      if (!this.#leaving.signal.aborted) await this.#runCommands();
+      if (!this.#leaving.signal.aborted) await this.#runCommands(last?.successor === this.#ports.peers.self);
       await this.#release();
     };
     await untilCanceled(work(), this.signal).catch(this.#giveUp);
@@ -176,7 +181,8 @@ export class Term {
     }
   }
 
-  async #runCommands(): Promise<void> {
+  /** An operator who has chosen this machine does not wait out the pause for earlier failures. */
+  async #runCommands(isChosen: boolean): Promise<void> {
     const { open, settings, report } = this.#ports;
     this.#checkOwning();
     const opening = open(this.#files!, this.#giveUp).catch((cause: unknown) => {
@@ -189,7 +195,9 @@ export class Term {
     if (workplace === null) return report({ kind: "mountFailed", cause: this.#mountFailure!.cause });
     this.#workplace = workplace;
     workplace.keepUntil(this.#lease.endsAt);
-    while (await this.#pause(pauseAfter(this.failures))) {
+    for (let pauseMs = isChosen ? 0 : pauseAfter(this.failures); ; pauseMs = pauseAfter(this.failures)) {
+      if (pauseMs > 0) report({ kind: "pauses", ms: pauseMs, failures: this.failures });
+      if (!(await this.#pause(pauseMs))) return;
       await this.#runCommand(workplace);
       const { failures } = this;
       report({ kind: "ended", status: this.#status!, failures });
@@ -204,9 +212,15 @@ export class Term {
     const { clock, settings, report } = this.#ports;
     this.#checkOwning();
     this.#starts += 1;
-    const command = workplace.start(() => {
-      this.#isRunning = true;
-      report({ kind: "started" });
+    this.#isListening = false;
+    const command = workplace.start({
+      onStart: () => {
+        this.#isRunning = true;
+        report({ kind: "started" });
+      },
+      onListening: () => {
+        this.#isListening = true;
+      },
     });
     const hasEnded = newCancelController();
     const ended = command.ended.finally(() => hasEnded.abort());
@@ -230,7 +244,9 @@ export class Term {
     await settled;
     // If the keeper has killed it, it has not failed.
     this.#checkOwning();
-    if (isQuick && !this.#leaving.signal.aborted) this.failures += 1;
+    if (this.#leaving.signal.aborted) return;
+    this.#restarts += 1;
+    if (isQuick) this.failures += 1;
   }
 
   async #release(): Promise<void> {
