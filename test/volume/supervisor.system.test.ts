@@ -136,7 +136,7 @@ test("a connection that breaks on one side is reset on the other, also when the 
   const port = await freePort();
   const target = await freePort();
   const server = `require("net").createServer((socket) => socket
-    .on("data", (text) => (String(text) === "close" ? socket.destroy() : String(text) === "more" || socket.write("got")))
+    .on("data", (text) => String(text) === "close" ? socket.destroy() : String(text) === "more" || socket.write("got"))
     .on("end", () => socket.bytesRead > 0 && console.log("ended"))
     .on("error", ({ code }) => console.log(code))).listen(${target}, "127.0.0.1")`;
   const running = volume.start(

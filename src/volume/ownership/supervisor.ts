@@ -102,18 +102,17 @@ export class Supervisor {
   /** If all are stopped at once, the owner needs a majority for what its command writes last. */
   async #outlastOwner(): Promise<void> {
     const { clock, peers, settings } = this.#ports;
-    const owner =
-      this.tenure?.successor === null && this.tenure.member !== peers.self ? this.tenure.member : null;
-    if (owner === null) return;
-    const deadline = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
+    const { tenure } = this;
+    if (tenure === null || tenure.successor !== null || tenure.member === peers.self) return;
+    const { member: owner, timeoutMs } = tenure;
+    const deadline = clock.now() + settings.shutdownTimeoutMs + timeoutMs;
     await sleep(clock, SIGNAL_SPREAD_MS);
     let heardAt = clock.now();
     for (; clock.now() < deadline && peers.isConnected(owner); await sleep(clock, ASK_MS)) {
       const report = await askBriefly(this.#ports, owner, { kind: "report" });
       if (report !== null) heardAt = clock.now();
       // One that is only slow to answer still has its lease.
-      if (report === null ? clock.now() > heardAt + settings.failoverTimeoutMs : report.state !== "stopping")
-        return;
+      if (report === null ? clock.now() > heardAt + timeoutMs : report.state !== "stopping") return;
     }
   }
 

@@ -252,3 +252,15 @@ test("a machine that cannot give its state at the close is reported, and does no
   await finished;
   assert.match(ports.faults.join(), /cannot write a snapshot of the state \(no\)/);
 });
+
+test("a replayed state is saved in the end, even if no command follows, but not while that is suspended", async () => {
+  const { committer, commits, log, executor } = fixture();
+  executor.appliedUpTo = log.syncedChosenUpTo = 4;
+  await committer.suspend();
+  committer.noteReplay(0);
+  assert.equal(committer.deadline, Number.POSITIVE_INFINITY);
+  committer.resume(0);
+  committer.noteReplay(0);
+  while (committer.deadline < Number.POSITIVE_INFINITY) committer.poke(committer.deadline);
+  assert.deepEqual(commits, [4]);
+});

@@ -30,6 +30,8 @@ export const STORE_PACE: CommitPace = { bytes: 8 << 20, ms: 100, mostBytes: 64 <
 /** If the log does not catch up with the executed commands within this much more, execution waits for it. */
 const PAUSE_BYTES = 8 << 20;
 const PAUSE_MS = 200;
+/** Usually the next command has the replayed state saved, long before this. */
+const IDLE_AFTER_REPLAY_MS = 10_000;
 const NEVER = Number.POSITIVE_INFINITY;
 
 const STATE = "the state";
@@ -114,6 +116,13 @@ export class Committer {
     if (this.#isWanted || bytes > most + PAUSE_BYTES || now - this.#since >= ms + PAUSE_MS)
       executor.isPaused = true;
     else this.deadline = this.#since + ms + PAUSE_MS;
+  }
+
+  /** Call this when a start has replayed the log. In an idle cluster, nothing else may call `poke`. */
+  noteReplay(now: number): void {
+    const mayBegin = this.#commit === null && !this.#isSuspended && !this.#isWithoutSpace;
+    if (mayBegin && this.#ports.executor.appliedUpTo > this.#heldUpTo)
+      this.deadline = Math.min(this.deadline, now + IDLE_AFTER_REPLAY_MS);
   }
 
   /** Saves the current state as soon as possible, unless it is saved already. */
