@@ -20,7 +20,8 @@ import { checkReplicaOptions, OPTIONS, type SplitOptions, splitOptions } from ".
 import { ProgramSide } from "./program/program-side.js";
 import { RemoteReplica, type ReplicaHost } from "./program/remote-replica.js";
 import { startInThread } from "./program/replica-thread.js";
-import { type SupervisorCalls, supervisorCallsOf } from "./program/supervisor-calls.js";
+import type { SupervisorCalls } from "./program/supervisor-api.js";
+import { supervisorCallsOf } from "./program/supervisor-calls.js";
 import { syncAccessOf } from "./program/sync/node-sync.js";
 import { NODE_HOST } from "./tasks/node-host.js";
 import { slowLogOf } from "./tasks/observations.js";

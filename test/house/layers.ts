@@ -35,7 +35,7 @@ export const LAYOUT: Layout = {
     ),
     "src/status-page": inSource("library/admin playground/page"),
     "src/volume": inSource(
-      "database/index.ts database/program/supervisor-calls.ts library/for-products transport/tls/peer-tls.ts base",
+      "database/index.ts database/program/supervisor-api.ts library/for-products transport/tls/peer-tls.ts base",
     ),
     "src/server": inSource("library/for-products transport paxos base"),
     "src/testing": inSource("objects library playground paxos runtime base"),

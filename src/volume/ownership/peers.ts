@@ -2,7 +2,7 @@
 // between releases, so their meaning must stay, and a question of an unknown kind gets null.
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicatedDatabase } from "../../database/index.js";
-import type { SupervisorCalls } from "../../database/program/supervisor-calls.js";
+import type { SupervisorCalls } from "../../database/program/supervisor-api.js";
 import type { CommandReport } from "../../library/for-products/admin.js";
 import { nullIfBusy } from "../../library/for-products/errors.js";
 
