@@ -1,4 +1,4 @@
-// Programs that nobody here wrote, each told not to sync, through a kill, a pause and a partition of their owner.
+// Runs third-party programs, with syncing turned off, while their owner is killed, paused and partitioned.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
 import { readdirSync, writeFileSync } from "node:fs";

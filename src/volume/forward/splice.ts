@@ -63,7 +63,7 @@ export function splice(client: Socket, server: Socket, gate: Gate | null, contro
   );
   server.on("close", () => {
     client.unpipe(server);
-    // A client that goes on writing has to learn that nobody reads it.
+    // Reset a client that keeps writing, since its data can no longer be delivered.
     if (ended.has(server)) client.once("data", resetAfterOutput).resume();
     else resetAfterOutput();
   });

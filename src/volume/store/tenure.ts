@@ -35,7 +35,7 @@ export async function readTenure(connection: Connection): Promise<Tenure | null>
   return readTenureAgain(connection);
 }
 
-/** Cheaper, for whoever has found a volume before. */
+/** Skips the identification, so the caller must already know that the database is a volume. */
 export async function readTenureAgain(connection: Connection): Promise<Tenure> {
   const [row] = await connection.read(
     "SELECT format, epoch, claim, member, relay_port, timeout_ms, successor, failures FROM volume_head",
