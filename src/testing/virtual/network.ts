@@ -270,7 +270,11 @@ export class SimNetwork {
         continue;
       }
       // A peer that is trying to connect again finds out when it gives up, even if a new process has started.
-      this.#queue.after(SILENCE_MS[1], () => this.#tellDown(peer, replica));
+      // The attempt ends with the peer's own process.
+      const trying = this.#stations.get(peer);
+      this.#queue.after(SILENCE_MS[1], () => {
+        if (this.#stations.get(peer) === trying) this.#tellDown(peer, replica);
+      });
     }
   }
 
