@@ -8,6 +8,7 @@ import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { fileURLToPath } from "node:url";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
+import { newState, writeState } from "./campaign-state.js";
 
 const PROGRAM = join(dirname(fileURLToPath(import.meta.url)), "./main.js");
 
@@ -51,8 +52,21 @@ test("a campaign that was killed can continue, and ends as if it had not been in
   assert.deepEqual(rest.out.match(COUNTS), sim(...range).out.match(COUNTS));
 });
 
+test("each campaign that is limited by time takes new seeds", () => {
+  const [one, other] = [1, 2].map(() => {
+    const file = join(scratchFolder(), "campaign.json");
+    // The time is over before the first seed starts.
+    assert.equal(sim("--hours", "0.00000000001", "--workers", "1", "--state", file).status, 0);
+    return JSON.parse(readFileSync(file, "utf8")).first;
+  });
+  assert.ok(one >= 2 ** 30 && other >= 2 ** 30);
+  assert.notEqual(one, other);
+});
+
 test("an interrupted campaign prints its summary and how to continue it", async () => {
   const file = join(scratchFolder(), "campaign.json");
+  // With random seeds, this test would fail whenever the search finds something.
+  writeState(file, newState("cluster", 1, null));
   const { status, out } = await stopped("SIGINT", file, "--hours", "1", "--workers", "2");
   assert.equal(status, 130, out);
   assert.match(
@@ -62,7 +76,7 @@ test("an interrupted campaign prints its summary and how to continue it", async 
   const { last, next, open, sums } = JSON.parse(readFileSync(file, "utf8"));
   assert.equal(last, null);
   assert.equal(open.length, 2);
-  assert.ok(sums.seeds >= 1 && next > 2 ** 30);
+  assert.ok(sums.seeds >= 1 && next === sums.seeds + open.length + 1);
   const more = sim("--hours", "0.0001", "--workers", "1", "--state", file);
   assert.equal(more.status, 0, more.err);
   assert.match(more.out, new RegExp(`^resuming after ${sums.seeds} seeds from `));
