@@ -87,7 +87,7 @@ describe("reading", () => {
 
   test("the top bar leads to a product, whose group the sidebar then shows", async () => {
     await open("SECURITY.md");
-    const tabs = ["Database", "etcd server", "Objects", "State machine", "API", "Playground"];
+    const tabs = ["Any program", "Database", "etcd server", "Objects", "State machine", "API", "Playground"];
     assert.deepEqual(await all(".VPNavBarMenuLink", "textContent"), tabs);
     await browser.click(".VPNavBarMenuLink", "Objects");
     await browser.until(`document.querySelector(".VPNavBarMenuLink.active")?.textContent === "Objects"`);
