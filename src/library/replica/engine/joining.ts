@@ -63,6 +63,8 @@ export class Joining<C, R, Q, A> implements Phase<C> {
       wording: options.wording,
     });
     opened.listen({ onSynced: () => this.commit(), onCommitted: () => this.commit() });
+    // A commit that has ended before now had no listener.
+    committer.noteReplay(clock.now());
     timer.add({
       get deadline() {
         return committer.deadline;

@@ -220,7 +220,6 @@ export async function open<C, R, Q, A>(
     if (committer.isBehind) return new Promise((resolve) => clock.at(clock.now() + SAVING_POLL_MS, resolve));
     return pause();
   });
-  committer.noteReplay(clock.now());
   const digestFile = new DigestFile(disk, digests, (error) => options.onFailed(error));
   if (options.checksReplay === true)
     executor.onDigest = (digest) => digestFile.note(digest, wal.syncedChosenUpTo);
