@@ -25,15 +25,35 @@ export function askBriefly<Asked extends Question>(
 
 /** Resolves when the command listens on `successor`. */
 export async function switchOver(ports: Ports, successor: number): Promise<void> {
-  const { clock, peers, settings } = ports;
+  const { clock, settings } = ports;
   const stateThere = async (): Promise<CommandReport["state"] | undefined> =>
     (await askBriefly(ports, successor, { kind: "report" }))?.state;
-  if ((await stateThere()) === "running") return;
+  const before = await stateThere();
+  if (before === "running") return;
+  if (before !== "starting") await askOwnerToLeave(ports, successor);
+  const takenBy = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
+  let isStarting = before === "starting";
+  for (let state = await stateThere(); state !== "running"; state = await stateThere()) {
+    if (state === "restarting")
+      throw new SwitchoverFailed(
+        "the command has ended on that replica before it listened: look at its output there, or switch back",
+      );
+    // A machine on which a large program starts may be too busy to answer in time.
+    if (state !== undefined) isStarting = state === "starting";
+    if (clock.now() >= takenBy + (isStarting ? START_TIMEOUT_MS : 0))
+      throw new SwitchoverFailed(
+        "the command is being moved, but does not listen on that replica yet: look at the status, and at that replica's log",
+      );
+    await sleep(clock, POLL_MS);
+  }
+}
+
+async function askOwnerToLeave(ports: Ports, successor: number): Promise<void> {
   if ((await askBriefly(ports, successor, { kind: "canOwn" })) !== true)
     throw new SwitchoverFailed(
       "that replica is down, stopping or catching up, so the command stays where it is: wait until it is ready, or choose another one",
     );
-  const others = peers.members().filter(({ id }) => id !== successor);
+  const others = ports.peers.members().filter(({ id }) => id !== successor);
   const answers = await Promise.all(
     others.map(({ id }) => askBriefly(ports, id, { kind: "leave", successor })),
   );
@@ -41,16 +61,4 @@ export async function switchOver(ports: Ports, successor: number): Promise<void>
     throw new SwitchoverFailed(
       "no other replica has answered that it runs the command: look at the status, and try again",
     );
-  const takenBy = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
-  for (let state = await stateThere(); state !== "running"; state = await stateThere()) {
-    if (state === "restarting")
-      throw new SwitchoverFailed(
-        "the command has ended on that replica before it listened: look at its output there, or switch back",
-      );
-    if (clock.now() >= takenBy + (state === "starting" ? START_TIMEOUT_MS : 0))
-      throw new SwitchoverFailed(
-        "the command was told to stop, but does not listen on that replica yet: look at the status, and at that replica's log",
-      );
-    await sleep(clock, POLL_MS);
-  }
 }
