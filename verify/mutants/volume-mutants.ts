@@ -123,6 +123,14 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     caughtBy: ofOwners("stopsTogether", "stop-all"),
   },
   {
+    name: "volume late owner",
+    what: "M8: at a stop, supervisors wait only for the owner that they know, and not for its successor",
+    file: "src/volume/ownership/supervisor.ts",
+    find: "id !== peers.self && !isWitness",
+    replace: "id !== peers.self && id === this.tenure?.member",
+    caughtBy: ofOwners("stopsTogether", "stop-all"),
+  },
+  {
     name: "volume stale bytes",
     what: "M10: a file that grows again shows the chunks that are yet to be deleted",
     file: `${FILES}/view.ts`,

@@ -31,6 +31,8 @@ const SHUTDOWN_TIMEOUT_MS = 500;
 const FAILOVER_MS = 8000;
 /** Beside the time that the command has for ending. */
 const SWITCHOVER_MS = 1500;
+/** Nearly the half second that the reference allows between the signals, because clocks drift. */
+const SIGNAL_SPREAD_MS = 480;
 const CLOCK_RATES = [0.98, 1, 1.02];
 const CANNOT_MOUNT = new Error("the mount has failed");
 
@@ -143,19 +145,19 @@ export class SupervisedRun {
   /** Each process exits when its supervisor has ended. */
   async #stopsTogether(): Promise<void> {
     const { world, dice, hosts, reach } = this.#stage;
-    // The standbys have to learn who the owner is.
-    await world.sleep(500);
     const { running } = this.#commands;
     const stop = async (id: number): Promise<void> => {
       const host = hosts.get(id)!;
       const supervisor = this.#supervisors.get(host)!;
-      await world.sleep(dice.below(300));
+      await world.sleep(dice.pick([0, dice.below(SIGNAL_SPREAD_MS), SIGNAL_SPREAD_MS]));
       await host.thread.call(async () => supervisor.stop());
       const maySleep =
         host === running!.host && this.#ports.get(host)!.settings.failoverTimeoutMs === USUAL_TIMEOUT_MS;
       if (maySleep && dice.chance(0.5))
         await host.thread.block().then((unblock) => world.sleep(2000).then(unblock));
       await supervisor.ended;
+      // One that gets its signal late may have taken over meanwhile.
+      assert.ok(!supervisor.hasStoppedBadly, `stopsTogether: machine ${id} is left without a majority`);
       world.kill(id);
     };
     await Promise.all(world.ids.map(stop));

@@ -95,25 +95,30 @@ export class Supervisor {
       if (hasOwned) this.#abstainsUntil = clock.now() + settings.failoverTimeoutMs;
     }
     if (this.#failure !== null) throw this.#failure.cause;
-    await this.#outlastOwner();
+    if (!settings.isLone) await this.#outlastOwner();
     return null;
   }
 
-  /** If all are stopped at once, the owner needs a majority for what its command writes last. */
+  /**
+   * If all are stopped at once, the owner needs a majority for what its command writes last. Any member may be the
+   * owner by now, because one that gets its signal late can still take over.
+   */
   async #outlastOwner(): Promise<void> {
     const { clock, peers, settings } = this.#ports;
-    const { tenure } = this;
-    if (tenure === null || tenure.successor !== null || tenure.member === peers.self) return;
-    const { member: owner, timeoutMs } = tenure;
-    const deadline = clock.now() + settings.shutdownTimeoutMs + timeoutMs;
+    const leaseMs = Math.max(settings.failoverTimeoutMs, this.tenure?.timeoutMs ?? 0);
+    const deadline = clock.now() + settings.shutdownTimeoutMs + leaseMs;
+    const outlast = async (member: number): Promise<void> => {
+      let heardAt = clock.now();
+      for (; clock.now() < deadline && peers.isConnected(member); await sleep(clock, ASK_MS)) {
+        const report = await askBriefly(this.#ports, member, { kind: "report" });
+        if (report !== null) heardAt = clock.now();
+        // One that is only slow to answer may still have its lease.
+        if (report === null ? clock.now() > heardAt + leaseMs : report.state !== "stopping") return;
+      }
+    };
     await sleep(clock, SIGNAL_SPREAD_MS);
-    let heardAt = clock.now();
-    for (; clock.now() < deadline && peers.isConnected(owner); await sleep(clock, ASK_MS)) {
-      const report = await askBriefly(this.#ports, owner, { kind: "report" });
-      if (report !== null) heardAt = clock.now();
-      // One that is only slow to answer still has its lease.
-      if (report === null ? clock.now() > heardAt + timeoutMs : report.state !== "stopping") return;
-    }
+    const others = peers.members().filter(({ id, isWitness }) => id !== peers.self && !isWitness);
+    await Promise.all(others.map(({ id }) => outlast(id)));
   }
 
   async #findVacancy(): Promise<{ readonly last: Tenure | null } | null> {
