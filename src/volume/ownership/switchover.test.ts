@@ -4,34 +4,43 @@ import { test } from "node:test";
 import { PassingTime } from "../../testing/passing-time.js";
 import { switchOver } from "./switchover.js";
 
-/** Switches to replica 2, which reports `stateAt(now)`, or does not answer if that is null. */
-async function switchTo(stateAt: (now: number) => string | null, owner: number) {
+const STEP_MS = 700;
+
+/** Replica 2 is in each of `states` for a step, and stays in the last. It answers nothing while "silent" or "dead". */
+function switchTo(states: readonly string[], owner: number) {
   const clock = new PassingTime();
+  const state = () => states[Math.floor(clock.now() / STEP_MS)] ?? states.at(-1);
   const peers = {
+    self: 1,
     members: () => [{ id: 1 }, { id: 2 }],
+    isConnected: () => state() !== "dead",
     async ask(member: number, { kind }: { kind: string }) {
       if (kind !== "report") return kind === "canOwn" || member === owner;
-      const state = stateAt(clock.now());
-      return state && { state };
+      if (state() !== "silent" && state() !== "dead") return { state: state() };
+      return new Promise(() => {});
     },
   };
   const settings = { shutdownTimeoutMs: 1000, failoverTimeoutMs: 1000 };
-  await clock.answer(switchOver({ clock, peers, settings } as never, 2));
-  return clock.now();
+  return { clock, done: clock.answer(switchOver({ clock, peers, settings } as never, 2)) };
 }
 
-test("a switchover goes on waiting when a successor that is starting misses an answer", async () => {
-  const states = ["standby", "starting", "starting", null, "starting"];
-  assert.ok((await switchTo((now) => (now < 5000 ? states[Math.floor(now / 1000)]! : "running"), 1)) >= 5000);
-});
+for (const [name, states, owner] of [
+  ["misses an answer", ["standby", "starting", "starting", "silent", "starting", "running"], 1],
+  ["is the owner already", ["starting", "starting", "starting", "running"], 2],
+  ["is the owner already, and misses the first answer", ["silent", "starting", "starting", "running"], 2],
+] as const) {
+  test(`a switchover waits for the command of a successor that ${name}`, async () => {
+    const { clock, done } = switchTo(states, owner);
+    await done;
+    assert.equal(Math.floor(clock.now() / STEP_MS), states.indexOf("running"));
+  });
+}
 
-test("a switchover to the owner waits until its command listens", async () => {
-  assert.ok((await switchTo((now) => (now < 5000 ? "starting" : "running"), 2)) >= 5000);
-});
-
-test("a switchover fails in the end if the command never listens", async () => {
-  await assert.rejects(
-    switchTo((now) => (now < 1000 ? "starting" : null), 2),
-    /does not listen on that replica yet/,
-  );
+test("a switchover fails after a minute if the command never listens, and sooner if its machine dies", async () => {
+  const failsAt = async (last: string) => {
+    const { clock, done } = switchTo(["standby", "starting", last], 1);
+    await assert.rejects(done, /does not listen on that replica yet/);
+    return Math.floor(clock.now() / 1000);
+  };
+  assert.deepEqual([await failsAt("starting"), await failsAt("dead")], [62, 2]);
 });

@@ -25,14 +25,19 @@ export function askBriefly<Asked extends Question>(
 
 /** Resolves when the command listens on `successor`. */
 export async function switchOver(ports: Ports, successor: number): Promise<void> {
-  const { clock, settings } = ports;
+  const { clock, peers, settings } = ports;
   const stateThere = async (): Promise<CommandReport["state"] | undefined> =>
     (await askBriefly(ports, successor, { kind: "report" }))?.state;
-  const before = await stateThere();
-  if (before === "running") return;
-  if (before !== "starting") await askOwnerToLeave(ports, successor);
+  const isThere = async (): Promise<boolean> => {
+    const state = await stateThere();
+    return state === "running" || state === "starting";
+  };
+  if (!(await isThere()) && !(await askOwnerToLeave(ports, successor)) && !(await isThere()))
+    throw new SwitchoverFailed(
+      "no other replica has answered that it runs the command: look at the status, and try again",
+    );
   const takenBy = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
-  let isStarting = before === "starting";
+  let isStarting = false;
   for (let state = await stateThere(); state !== "running"; state = await stateThere()) {
     if (state === "restarting")
       throw new SwitchoverFailed(
@@ -40,6 +45,7 @@ export async function switchOver(ports: Ports, successor: number): Promise<void>
       );
     // A machine on which a large program starts may be too busy to answer in time.
     if (state !== undefined) isStarting = state === "starting";
+    else if (successor !== peers.self && !peers.isConnected(successor)) isStarting = false;
     if (clock.now() >= takenBy + (isStarting ? START_TIMEOUT_MS : 0))
       throw new SwitchoverFailed(
         "the command is being moved, but does not listen on that replica yet: look at the status, and at that replica's log",
@@ -48,7 +54,8 @@ export async function switchOver(ports: Ports, successor: number): Promise<void>
   }
 }
 
-async function askOwnerToLeave(ports: Ports, successor: number): Promise<void> {
+/** Resolves with whether an owner has agreed. */
+async function askOwnerToLeave(ports: Ports, successor: number): Promise<boolean> {
   if ((await askBriefly(ports, successor, { kind: "canOwn" })) !== true)
     throw new SwitchoverFailed(
       "that replica is down, stopping or catching up, so the command stays where it is: wait until it is ready, or choose another one",
@@ -57,8 +64,5 @@ async function askOwnerToLeave(ports: Ports, successor: number): Promise<void> {
   const answers = await Promise.all(
     others.map(({ id }) => askBriefly(ports, id, { kind: "leave", successor })),
   );
-  if (!answers.includes(true))
-    throw new SwitchoverFailed(
-      "no other replica has answered that it runs the command: look at the status, and try again",
-    );
+  return answers.includes(true);
 }

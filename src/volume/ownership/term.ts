@@ -91,9 +91,11 @@ export class Term {
 
   /** To operators, a command is running only once it listens. */
   report(): CommandReport {
-    const isPending = this.state === "running" && !this.#isListening;
-    const pending = this.#restarts === 0 ? "starting" : "restarting";
-    return { state: isPending ? pending : this.state, restarts: this.#restarts, gate: { ...this.#gate } };
+    let { state } = this;
+    if (state === "running" && !this.#isListening) state = this.#restarts === 0 ? "starting" : "restarting";
+    // Even a claim that is still being committed needs the other supervisors until its release.
+    if (this.#leaving.signal.aborted && !this.signal.aborted) state = "stopping";
+    return { state, restarts: this.#restarts, gate: { ...this.#gate } };
   }
 
   /** Ends the command in order, and releases the volume. */
