@@ -130,6 +130,16 @@ describe("reading", () => {
     await browser.until(`document.querySelector(".VPLocalNavOutlineDropdown")?.checkVisibility() === true`);
   });
 
+  test("the top bar fits at each width at which its layout changes", async () => {
+    await open("SECURITY.md");
+    for (const width of [768, 960, 1024, 1200, 1280]) {
+      await browser.resize({ ...DESKTOP, width });
+      const rightEdges = await all(".VPNavBar .content-body > *", "getBoundingClientRect().right");
+      assert.ok(Math.max(...rightEdges.map(Number)) <= width, `at ${width} pixels, it ends at ${rightEdges}`);
+    }
+    await browser.resize(DESKTOP);
+  });
+
   test("a result of the search leads to its section", async () => {
     await search("extractDatabase");
     const result = `a.result[href$='api/sqlite.html#extractdatabase']`;
