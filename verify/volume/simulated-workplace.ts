@@ -35,7 +35,7 @@ export class SimulatedWorkplace implements Workplace {
   readonly #clients: readonly { readonly gate: Gate; sent: number; arrived: number }[];
   readonly host: Host;
   readonly program: Program;
-  /** In true time. */
+  /** On the supervisor's clock. */
   #leaseEnd = 0;
   #endCommand: ((status: number) => void) | null = null;
   /** Settles when the command has no call open. */
@@ -64,9 +64,9 @@ export class SimulatedWorkplace implements Workplace {
   keepUntil(leaseEnd: number): void {
     const { time } = this.#stage.world;
     const ms = (leaseEnd - this.#clock.now()) / this.#clock.rate;
-    this.#leaseEnd = time.now() + ms;
+    this.#leaseEnd = leaseEnd;
     time.after(ms + this.#stage.dice.below(KILL_MS), () => {
-      if (time.now() < this.#leaseEnd || this.#endCommand === null) return;
+      if (this.#leaseEnd !== leaseEnd || this.#endCommand === null) return;
       this.#stage.reach("a keeper kills the command of a stuck supervisor");
       this.#endCommand(KILLED);
     });
