@@ -81,7 +81,7 @@ function call(target, method, ...values) {
 }
 
 async function outcomesOf({ Database, OPEN_READONLY }) {
-  const db = new Database("local.db");
+  const db = new Database("synod");
   const seen = [db.open];
   await once(db, "open");
   for (const each of CALLS) seen.push(await call(db, ...each));
@@ -92,7 +92,7 @@ async function outcomesOf({ Database, OPEN_READONLY }) {
     await call(statement, "all"),
     await call(db, "prepare", "SELEKT"),
   );
-  const reader = new Database("local.db", OPEN_READONLY);
+  const reader = new Database("synod", OPEN_READONLY);
   seen.push(await call(reader, "run", INSERT, 5), await call(reader, "close"));
   seen.push(String(await once(db.exec("SELEKT"), "error")));
   const note = (...results) => seen.push(results);
