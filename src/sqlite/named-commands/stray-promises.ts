@@ -1,9 +1,12 @@
 // Keeps an `async` callback in a command or query from ending the process. Nobody awaits its promise, so a rejection
 // would be unhandled: on every replica, and again whenever the log is replayed.
 import { inspect } from "node:util";
-import { promiseHooks } from "node:v8";
+import * as v8 from "node:v8";
 import { messageOf } from "../../base/thrown.js";
 import { queueMicrotask, setImmediate } from "../../runtime/timers.js";
+
+// Deno lacks it, and would refuse to load a module that imports it by name.
+const { promiseHooks } = v8;
 
 const ADVICE = "commands and queries are synchronous, so remove async and await from their callbacks";
 const NONE: readonly Promise<unknown>[] = [];
