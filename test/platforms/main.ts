@@ -149,7 +149,11 @@ for (const [name, runtime, parts] of [
 
 describe("a CommonJS project", () => {
   const project = scratchFolder();
-  const { exports } = JSON.parse(readText("package.json")) as { exports: object };
+  const { exports, devDependencies } = JSON.parse(readText("package.json")) as {
+    exports: object;
+    devDependencies: Record<string, string>;
+  };
+  const add = (name: string) => output(project, [NEWEST_NODE, installed("pnpm/bin/pnpm.mjs"), "add", name]);
   const names = Object.keys(exports).flatMap((path) =>
     path.endsWith(".json") ? [] : path.replace(".", "synod"),
   );
@@ -158,7 +162,7 @@ describe("a CommonJS project", () => {
     await output(ROOT, ["npm", "pack", "--ignore-scripts", "--pack-destination", project]);
     const [archive] = readdirSync(project);
     writeFileSync(join(project, "package.json"), '{ "private": true }\n');
-    await output(project, [NEWEST_NODE, installed("pnpm/bin/pnpm.mjs"), "add", `./${archive}`]);
+    await add(`./${archive}`);
     await withServer(
       await freePorts([0, 1]),
       async () => {},
@@ -167,7 +171,10 @@ describe("a CommonJS project", () => {
   });
 
   test("TypeScript 5 finds the types with `module: commonjs`", async () => {
-    const imports = names.map((name, i) => `export * as e${i} from "${name}";\n`);
+    // The declarations of Drizzle itself need `skipLibCheck`, which would skip ours too.
+    const imports = names
+      .filter((name) => name !== "synod/drizzle")
+      .map((name, i) => `export * as e${i} from "${name}";\n`);
     const use = 'import { connect } from "synod/client";\nconnect({ endpoints: "a:1" }).close();\n';
     writeFileSync(join(project, "all.ts"), imports.join("") + use);
     const settings = ["--strict", "--noEmit", "--module", "commonjs", "--target", "es2022"];
@@ -175,6 +182,7 @@ describe("a CommonJS project", () => {
   });
 
   test("Jest runs a replica, the simulator and the client, without any settings", async () => {
+    await add(`drizzle-orm@${devDependencies["drizzle-orm"]}`);
     const port = await freePorts([0, 1, 2]);
     writeFileSync(
       join(project, "synod.test.js"),
