@@ -128,7 +128,7 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     file: "src/volume/ownership/supervisor.ts",
     find: "id !== peers.self && !isWitness",
     replace: "id !== peers.self && id === this.tenure?.member",
-    caughtBy: ofOwners("stopsTogether", "stop-all"),
+    caughtBy: ofOwners("stopsTogether", "late-signal"),
   },
   {
     name: "volume stale bytes",

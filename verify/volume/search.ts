@@ -16,6 +16,7 @@ export const search: Search = {
     "bad-link": { isSupervised: true, lastTrial: "badLink", failoverTimeoutMs: 5000 },
     switchover: { isSupervised: true, lastTrial: "switchover" },
     "stop-all": { isSupervised: true, lastTrial: "stopAll" },
+    "late-signal": { isSupervised: true, lastTrial: "stopAll", isOneSignalLate: true },
     restores: { isSupervised: true, takesBackup: true },
     "broken-release": { isSupervised: true, lastTrial: "release" },
   },

@@ -146,10 +146,13 @@ export class SupervisedRun {
   async #stopsTogether(): Promise<void> {
     const { world, dice, hosts, reach } = this.#stage;
     const { running } = this.#commands;
+    const standbys = world.holders.filter((id) => id !== running!.host.life.id);
+    const late = dice.decide("isOneSignalLate", 0.5) ? dice.pick(standbys) : null;
     const stop = async (id: number): Promise<void> => {
       const host = hosts.get(id)!;
       const supervisor = this.#supervisors.get(host)!;
-      await world.sleep(dice.pick([0, dice.below(SIGNAL_SPREAD_MS), SIGNAL_SPREAD_MS]));
+      if (late === null) await world.sleep(dice.below(SIGNAL_SPREAD_MS));
+      else if (id === late) await world.sleep(SIGNAL_SPREAD_MS);
       await host.thread.call(async () => supervisor.stop());
       const maySleep =
         host === running!.host && this.#ports.get(host)!.settings.failoverTimeoutMs === USUAL_TIMEOUT_MS;
