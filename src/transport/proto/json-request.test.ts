@@ -71,3 +71,10 @@ test("transactions may be nested as deep as in etcd, and far deeper ones are ref
   assert.ok(encode("KV/Txn", nested(128)).length > 0);
   assert.throws(() => encode("KV/Txn", nested(1_000)), /nested more than 512 deep/);
 });
+
+test("null leaves a choice of a oneof unset, but still counts as a name", () => {
+  const txn = (operation: string) => encode("KV/Txn", `{"success":[{${operation}}]}`);
+  const range = '"request_range":{"key":"YQ=="}';
+  assert.deepEqual(txn(`"request_put":null,${range},"request_txn":null`), txn(range));
+  assert.throws(() => txn(`"requestRange":null,${range}`), /is given twice/);
+});

@@ -33,11 +33,15 @@ function messageOf(type: DescMessage, json: JsonValue, numbers: readonly string[
   }
   if (depth > MAX_JSON_DEPTH) throw new Error(`the request is nested more than ${MAX_JSON_DEPTH} deep`);
   const message: Record<string, JsonValue> = {};
+  const given = new Set<DescField>();
   for (const [marked, value] of Object.entries(json)) {
     const name = marked.slice(marked.indexOf(" ") + 1);
     const field = type.fields.find((each) => each.name === name || each.jsonName === name);
     if (field === undefined) continue;
-    if (Object.hasOwn(message, field.name)) throw new Error(`${field} is given twice`);
+    if (given.has(field)) throw new Error(`${field} is given twice`);
+    given.add(field);
+    // It means that the field is not set, so it is no second choice of a oneof.
+    if (value === null) continue;
     const convert = (one: JsonValue): JsonValue => {
       if (one === null) return null;
       if (field.message !== undefined) return messageOf(field.message, one, numbers, depth + 1);
