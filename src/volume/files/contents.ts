@@ -79,7 +79,7 @@ export class Contents {
   async write(id: number, position: number, bytes: Uint8Array): Promise<void> {
     if (position + bytes.length > MAX_FILE_BYTES) throw new FileError("EFBIG");
     while (!(await this.#context.changing(() => this.#writeUnlessStale(id, position, bytes))))
-      await this.#sweeper.nextStep();
+      await this.#sweeper.nextStep(id);
   }
 
   async #writeUnlessStale(id: number, position: number, bytes: Uint8Array): Promise<boolean> {

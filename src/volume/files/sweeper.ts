@@ -53,9 +53,13 @@ export class Sweeper {
     return Math.min(from, staleFrom ?? from);
   }
 
-  /** For a write that has met stale chunks. */
-  nextStep(): Promise<void> {
-    return this.#isSweeping ? new Promise((resolve) => this.#afterStep.push(resolve)) : Promise.resolve();
+  /**
+   * For a write that has met stale chunks of `id`. They may be a successor's, which an owner sees before it learns that
+   * it is replaced. Then nothing is due here yet, and the write would try again without end.
+   */
+  nextStep(id: number): Promise<void> {
+    this.#add(id);
+    return new Promise((resolve) => this.#afterStep.push(resolve));
   }
 
   #add(id: number): void {
