@@ -40,7 +40,7 @@ function messageOf(type: DescMessage, json: JsonValue, numbers: readonly string[
     if (field === undefined) continue;
     if (given.has(field)) throw new Error(`${field} is given twice`);
     given.add(field);
-    // It means that the field is not set, so it is no second choice of a oneof.
+    // A null field is unset, so it does not conflict with another field of the same oneof.
     if (value === null) continue;
     const convert = (one: JsonValue): JsonValue => {
       if (one === null) return null;

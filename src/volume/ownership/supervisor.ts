@@ -100,8 +100,8 @@ export class Supervisor {
   }
 
   /**
-   * If all are stopped at once, the owner needs a majority for what its command writes last. Any member may be the
-   * owner by now, because one that gets its signal late can still take over.
+   * If all are stopped at once, the owner needs a majority for what its command writes last. It asks every member,
+   * because a supervisor that is signalled late may have become the owner in the meantime.
    */
   async #outlastOwner(): Promise<void> {
     const { clock, peers, settings } = this.#ports;
