@@ -138,4 +138,12 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     replace: "MAX_CHUNKS",
     caughtBy: ofFiles(["likeModel", "seenState"]),
   },
+  {
+    name: "volume foreign sweep",
+    what: "M5: a replaced owner repeats a write, without a pause, until its successor has swept the file",
+    file: `${FILES}/sweeper.ts`,
+    find: "nextStep(id) {",
+    replace: "nextStep(id) { if (!this.#isSweeping) return Promise.resolve();",
+    caughtBy: { tests: `${FILES}/owners-on-sqlite.test.ts` },
+  },
 ];
