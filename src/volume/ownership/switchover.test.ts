@@ -6,17 +6,23 @@ import { switchOver } from "./switchover.js";
 
 const STEP_MS = 700;
 
-/** Replica 2 is in each of `states` for a step, and stays in the last. It answers nothing while "silent" or "dead". */
+/**
+ * Replica 2 is in each of `states` for a step, and stays in the last. It answers nothing while "silent" or "dead". While
+ * "busy", it is starting, and answers only the first question.
+ */
 function switchTo(states: readonly string[], owner: number) {
   const clock = new PassingTime();
   const state = () => states[Math.floor(clock.now() / STEP_MS)] ?? states.at(-1);
+  let questions = 0;
   const peers = {
     self: 1,
     members: () => [{ id: 1 }, { id: 2 }],
     isConnected: () => state() !== "dead",
     async ask(member: number, { kind }: { kind: string }) {
       if (kind !== "report") return kind === "canOwn" || member === owner;
-      if (state() !== "silent" && state() !== "dead") return { state: state() };
+      questions += 1;
+      if (state() === "busy" && questions === 1) return { state: "starting" };
+      if (!["silent", "dead", "busy"].includes(state()!)) return { state: state() };
       return new Promise(() => {});
     },
   };
@@ -43,4 +49,10 @@ test("a switchover fails after a minute if the command never listens, and sooner
     return Math.floor(clock.now() / 1000);
   };
   assert.deepEqual([await failsAt("starting"), await failsAt("dead")], [62, 2]);
+});
+
+test("a switchover waits for a successor that has said only once that it is starting", async () => {
+  const { clock, done } = switchTo(["busy", "busy", "busy", "busy", "busy", "busy", "running"], 2);
+  await done;
+  assert.ok(clock.now() >= 6 * STEP_MS);
 });

@@ -28,17 +28,18 @@ export async function switchOver(ports: Ports, successor: number): Promise<void>
   const { clock, peers, settings } = ports;
   const stateThere = async (): Promise<CommandReport["state"] | undefined> =>
     (await askBriefly(ports, successor, { kind: "report" }))?.state;
-  const isThere = async (): Promise<boolean> => {
-    const state = await stateThere();
-    return state === "running" || state === "starting";
-  };
-  if (!(await isThere()) && !(await askOwnerToLeave(ports, successor)) && !(await isThere()))
-    throw new SwitchoverFailed(
-      "no other replica has answered that it runs the command: look at the status, and try again",
-    );
+  let state = await stateThere();
+  if (!isThere(state)) {
+    const hasAgreed = await askOwnerToLeave(ports, successor);
+    state = await stateThere();
+    if (!hasAgreed && !isThere(state))
+      throw new SwitchoverFailed(
+        "no other replica has answered that it runs the command: look at the status, and try again",
+      );
+  }
   const takenBy = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
   let isStarting = false;
-  for (let state = await stateThere(); state !== "running"; state = await stateThere()) {
+  for (; state !== "running"; state = await stateThere()) {
     if (state === "restarting")
       throw new SwitchoverFailed(
         "the command has ended on that replica before it listened: look at its output there, or switch back",
@@ -52,6 +53,10 @@ export async function switchOver(ports: Ports, successor: number): Promise<void>
       );
     await sleep(clock, POLL_MS);
   }
+}
+
+function isThere(state: CommandReport["state"] | undefined): boolean {
+  return state === "running" || state === "starting";
 }
 
 /** Resolves with whether an owner has agreed. */
