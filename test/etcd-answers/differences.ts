@@ -1,4 +1,4 @@
-// The two ways in which Synod's store deliberately answers as earlier versions of etcd did.
+// The ways in which Synod's store deliberately answers as earlier versions of etcd did.
 // docs/etcd-server/differences.md names them.
 
 const OF_RANGE = /required revision (is a future revision|has been compacted)/;
@@ -7,6 +7,15 @@ const OF_PUT = /key not found|requested lease not found/;
 /** If a transaction has both a put and a range that fail, etcd reports the first of them, and Synod the put. */
 export function isPutReportedFirst(errorOfEtcd: string, errorOfSynod: string): boolean {
   return OF_RANGE.test(errorOfEtcd) && OF_PUT.test(errorOfSynod);
+}
+
+/** If a put in a transaction needs both a key and a lease that are missing, etcd reports the lease, and Synod the key. */
+export function isKeyReportedFirst(request: string, errorOfEtcd: string, errorOfSynod: string): boolean {
+  return (
+    /gnore(_v|V)alue":true/.test(request) &&
+    /requested lease not found/.test(errorOfEtcd) &&
+    /key not found/.test(errorOfSynod)
+  );
 }
 
 /** With `keys_only`, etcd leaves out the leases. Both the request and the answer are JSON. */

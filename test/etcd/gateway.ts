@@ -5,7 +5,11 @@ import { Random } from "../../src/base/random.js";
 import { methodPathOf } from "../../src/server/etcd/listener/gateway-paths.js";
 import { ProclaimRequest } from "../../src/transport/proto/gen/election.js";
 import { jsonMethodOf } from "../../src/transport/proto/json.js";
-import { isPutReportedFirst, withoutLeasesIfKeysOnly } from "../etcd-answers/differences.js";
+import {
+  isKeyReportedFirst,
+  isPutReportedFirst,
+  withoutLeasesIfKeysOnly,
+} from "../etcd-answers/differences.js";
 import { etcdProgram } from "../support/go-programs.js";
 import { RealCluster } from "../support/real-cluster.js";
 import { SEED } from "../support/seeded.js";
@@ -136,8 +140,9 @@ export async function withGateways(name: string, work: (compare: Compare) => Pro
     const [expected, actual] = answers.map((answer) =>
       withoutLeasesIfKeysOnly(body, comparable(path, answer)),
     );
-    if (expected === actual || (path === "/v3/kv/txn" && isPutReportedFirst(expected!, actual!)))
-      return answers;
+    const isOtherError =
+      isPutReportedFirst(expected!, actual!) || isKeyReportedFirst(body, expected!, actual!);
+    if (expected === actual || (path === "/v3/kv/txn" && isOtherError)) return answers;
     const [ofEtcd, ofSynod] = answers.map(({ status, text }) => `${status} ${shown(text)}`);
     assert.fail(`${path} ${shown(body)}\netcd:  ${ofEtcd}\nSynod: ${ofSynod}`);
   };
