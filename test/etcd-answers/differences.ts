@@ -1,5 +1,6 @@
 // The ways in which Synod's store deliberately answers as earlier versions of etcd did.
 // docs/etcd-server/differences.md names them.
+import type { TxnRequest } from "../../src/transport/proto/gen/rpc.js";
 
 const OF_RANGE = /required revision (is a future revision|has been compacted)/;
 const OF_PUT = /key not found|requested lease not found/;
@@ -9,12 +10,22 @@ export function isPutReportedFirst(errorOfEtcd: string, errorOfSynod: string): b
   return OF_RANGE.test(errorOfEtcd) && OF_PUT.test(errorOfSynod);
 }
 
-/** If a put in a transaction needs both a key and a lease that are missing, etcd reports the lease, and Synod the key. */
-export function isKeyReportedFirst(request: string, errorOfEtcd: string, errorOfSynod: string): boolean {
+/** If one put of a transaction needs a key and a lease, and both are missing, etcd reports the lease, and Synod the key. */
+export function isKeyReportedFirst(
+  request: () => TxnRequest,
+  errorOfEtcd: string,
+  errorOfSynod: string,
+): boolean {
   return (
-    /gnore(_v|V)alue":true/.test(request) &&
     /requested lease not found/.test(errorOfEtcd) &&
-    /key not found/.test(errorOfSynod)
+    /key not found/.test(errorOfSynod) &&
+    needsBoth(request())
+  );
+}
+
+function needsBoth({ success, failure }: TxnRequest): boolean {
+  return [...success, ...failure].some(({ requestPut: put, requestTxn: nested }) =>
+    nested === undefined ? put?.ignoreValue === true && put.lease !== 0n : needsBoth(nested),
   );
 }
 

@@ -4,6 +4,7 @@ import assert from "node:assert/strict";
 import { Random } from "../../src/base/random.js";
 import { methodPathOf } from "../../src/server/etcd/listener/gateway-paths.js";
 import { ProclaimRequest } from "../../src/transport/proto/gen/election.js";
+import { TxnRequest } from "../../src/transport/proto/gen/rpc.js";
 import { jsonMethodOf } from "../../src/transport/proto/json.js";
 import {
   isKeyReportedFirst,
@@ -140,9 +141,11 @@ export async function withGateways(name: string, work: (compare: Compare) => Pro
     const [expected, actual] = answers.map((answer) =>
       withoutLeasesIfKeysOnly(body, comparable(path, answer)),
     );
-    const isOtherError =
-      isPutReportedFirst(expected!, actual!) || isKeyReportedFirst(body, expected!, actual!);
-    if (expected === actual || (path === "/v3/kv/txn" && isOtherError)) return answers;
+    const txn = () => TxnRequest.decode(jsonMethodOf(methodPathOf(path)!)!.encodeRequest(body));
+    const isKnownDifference =
+      path === "/v3/kv/txn" &&
+      (isPutReportedFirst(expected!, actual!) || isKeyReportedFirst(txn, expected!, actual!));
+    if (expected === actual || isKnownDifference) return answers;
     const [ofEtcd, ofSynod] = answers.map(({ status, text }) => `${status} ${shown(text)}`);
     assert.fail(`${path} ${shown(body)}\netcd:  ${ofEtcd}\nSynod: ${ofSynod}`);
   };
