@@ -119,6 +119,9 @@ test("ids are the client's or the next free ones, and the answers come in the or
   await watcher.create("b", { startRevision: -1 });
   const compacted = "etcdserver: mvcc: required revision has been compacted";
   assert.deepEqual(await watcher.told(), { ...refused, cancelReason: compacted });
+  // As in etcd, that reason comes before the others.
+  await watcher.create("b", { startRevision: -1, rangeEnd: bytes("b"), watchId: 1n });
+  assert.deepEqual(await watcher.told(), { ...refused, cancelReason: compacted });
   assert.equal(store.watches.counts.open, 3);
 });
 

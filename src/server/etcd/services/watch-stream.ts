@@ -234,6 +234,7 @@ export class WatchStream {
     const { watches, ofUsers } = this.#host;
     const bounds = boundsOfWatch(request);
     const refusal =
+      (request.startRevision < 0 ? REFUSALS.compacted.text : null) ??
       this.#denialOf(bounds, this.#call.useToken()) ??
       this.#refusalOf(request, bounds) ??
       (ofUsers.take(this.#call.caller) ? null : TOO_MANY);
@@ -251,11 +252,11 @@ export class WatchStream {
     if (request.progressNotify) this.#startTimer();
   }
 
-  #refusalOf({ watchId, startRevision }: WatchCreateRequest, { start, end }: Bounds): string | null {
+  #refusalOf({ watchId }: WatchCreateRequest, { start, end }: Bounds): string | null {
     if (end !== null && end <= start) return "mvcc: watcher range is empty";
     if (this.#isTaken(watchId) && watchId !== 0n)
       return "mvcc: duplicate watch ID provided on the WatchStream";
-    return startRevision < 0 ? REFUSALS.compacted.text : null;
+    return null;
   }
 
   /** 0: the client leaves the choice to the server. */
