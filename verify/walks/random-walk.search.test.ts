@@ -59,6 +59,9 @@ if (one !== undefined) {
     assert.ok(fences > WALKS / 80, "nor do those in which states differ and nobody notices");
     assert.equal(changes, 0);
   });
+  test("a witness has no digest, with which it could fence one of its two full replicas", () => {
+    assert.equal(walk(walkOf(1798955580)).fences, 0);
+  });
   test(`${WALKS} random walks with changes of the members`, () => {
     const { fences: _, voids, ...others } = walkAll(WALKS, changingWalkOf, "WALK_MEMBERS=1 ");
     assert.ok(Math.min(...Object.values(others)) > WALKS / 8, "walks in which nothing happens prove nothing");

@@ -84,10 +84,15 @@ export class Rot {
   /** Gives each core the digest of what its replica has executed since. */
   tell(): void {
     if (!this.#isOn) return;
-    for (const id of this.#cluster.ids) {
+    for (const id of this.#withState(this.#cluster.ids)) {
       const { core, incarnation } = this.#cluster.replica(id);
       if (core !== null && this.#slotOf(id) > (this.#told.get(`${id}.${incarnation}`) ?? 0)) this.#say(id);
     }
+  }
+
+  /** A witness has no state, and so no digests (W1). */
+  #withState(ids: readonly ReplicaId[]): ReplicaId[] {
+    return ids.filter((id) => id !== this.#cluster.memberships.first.witness);
   }
 
   /** The newest slot for which the replica has a digest; 0: none. */
@@ -105,11 +110,12 @@ export class Rot {
   }
 
   /**
-   * All of `alive` have caught up and hear each other. If they include a majority with the same state, all others must
+   * All of `running` have caught up and hear each other. If they include a majority with the same state, all others must
    * soon be fenced.
    */
-  mustFence(alive: readonly ReplicaId[], timeoutMs: number): void {
-    const slot = this.#slotOf(alive[0]!);
+  mustFence(running: readonly ReplicaId[], timeoutMs: number): void {
+    const alive = this.#withState(running);
+    const slot = this.#slotOf(running[0]!);
     if (!this.#isOn || slot === 0) return;
     const camps = alive.map((id) => alive.filter((other) => this.#areSame(id, other, slot)));
     const majority = camps.find((camp) => camp.length >= this.#majority);
