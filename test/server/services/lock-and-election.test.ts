@@ -182,3 +182,24 @@ test("an election: campaign, proclaim, observe, resign", async (t) => {
   assert.deepEqual(await failureOfCall(leaderOf()), { code: 2, text: "election: no leader" });
   observer.cancel();
 });
+
+test("locks and elections keep to the limit of a request", async (t) => {
+  const running = await run(t, { maxRequestBytes: 1_000 });
+  const { client } = running;
+  await grant(running, 1n);
+  const large = new Uint8Array(1_001).fill(1);
+  const campaign = (value: Uint8Array) =>
+    call(client, "/v3electionpb.Election/Campaign", [election.CampaignRequest, election.CampaignResponse], {
+      name: NAME,
+      lease: 1n,
+      value,
+    });
+  const tooLarge = { code: 2, text: "etcdserver: request is too large" };
+  assert.deepEqual(await failureOfCall(campaign(large)), tooLarge);
+  assert.deepEqual(await keysOf(running), []);
+  const { leader } = await campaign(bytes("small"));
+  const codecs = [election.ProclaimRequest, election.ProclaimResponse] as const;
+  const proclaimed = call(client, "/v3electionpb.Election/Proclaim", codecs, { leader, value: large });
+  assert.deepEqual(await failureOfCall(proclaimed), tooLarge);
+  assert.deepEqual(await failureOfCall(unlock(running, large)), tooLarge);
+});

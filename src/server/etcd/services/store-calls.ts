@@ -11,6 +11,7 @@ import type {
   TxnResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { checkCommand, checkQuery, growsState } from "../../kv/requests/check.js";
+import { encodeCommand } from "../../kv/requests/codec.js";
 import type { StoreSizes } from "../../kv/sizes.js";
 import type { ClientCommand, KvAnswer, KvCommand, KvQuery, KvResult } from "../../kv/state/commands.js";
 import { notForLearners, refused, requestTooLarge, shortOfMemory } from "../calls/errors.js";
@@ -158,11 +159,13 @@ export class StoreCalls {
 
   readonly #settleTxn = (result: KvResult): ResultOf<"txn"> => this.#settle("txn", result);
 
+  /** For a command that a service has built. Its size counts, because the call has no request that equals it. */
   async change<Kind extends ClientCommand["kind"]>(
     command: ClientCommand & { readonly kind: Kind },
     call: Asker,
   ): Promise<ResponseTo<Kind>> {
     this.#check(command);
+    if (encodeCommand(command).length > this.#maxRequestBytes) throw requestTooLarge();
     return this.#propose(askedBy(call, command), call.signal, (result) =>
       this.#responseTo<Kind>(command.kind, result),
     );
