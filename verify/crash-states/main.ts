@@ -34,7 +34,7 @@ const USAGE =
 function readPlan(): Plan | string {
   const { values } = parseArgs({ options: OPTIONS });
   const [states, seed, workers] = [values.states, values.seed, values.workers].map((text) =>
-    /^\d{1,9}$/.test(text) ? Number(text) : -1,
+    /^\d{1,15}$/.test(text) ? Number(text) : -1,
   ) as [number, number, number];
   if (states < 1) return `--states ${values.states} is not a number from 1`;
   if (seed < 0) return `--seed ${values.seed} is not a whole number`;

@@ -122,3 +122,9 @@ test("wrong usage has exit status 2, one sentence and the usage line", () => {
   }
   assert.equal(sim("--help").status, 0);
 });
+
+test("crash-states takes a seed of the nightly run, which is the time in seconds", () => {
+  const { status, out, err } = sim("crash-states", "--seed", "1798961920", "--replay", "append/0/12/killed");
+  assert.equal(status, 0, err);
+  assert.match(out, /recovers well/);
+});
