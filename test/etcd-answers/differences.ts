@@ -10,7 +10,7 @@ export function isPutReportedFirst(errorOfEtcd: string, errorOfSynod: string): b
   return OF_RANGE.test(errorOfEtcd) && OF_PUT.test(errorOfSynod);
 }
 
-/** If one put of a transaction needs a key and a lease, and both are missing, etcd reports the lease, and Synod the key. */
+/** If a put in a transaction lacks both its key and its lease, etcd reports the lease, and Synod the key. */
 export function isKeyReportedFirst(
   request: () => TxnRequest,
   errorOfEtcd: string,

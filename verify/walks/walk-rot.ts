@@ -110,8 +110,8 @@ export class Rot {
   }
 
   /**
-   * All of `running` have caught up and hear each other. If they include a majority with the same state, all others must
-   * soon be fenced.
+   * All of `running` have caught up and hear each other. If they include a majority with the same state, all others
+   * must soon be fenced.
    */
   mustFence(running: readonly ReplicaId[], timeoutMs: number): void {
     const alive = this.#withState(running);

@@ -7,8 +7,8 @@ import { switchOver } from "./switchover.js";
 const STEP_MS = 700;
 
 /**
- * Replica 2 is in each of `states` for a step, and stays in the last. It answers nothing while "silent" or "dead". While
- * "busy", it is starting, and answers only the first question.
+ * Replica 2 is in each of `states` for a step, and stays in the last. It answers nothing while "silent" or "dead".
+ * While "busy", it is starting, and answers only the first question.
  */
 function switchTo(states: readonly string[], owner: number) {
   const clock = new PassingTime();

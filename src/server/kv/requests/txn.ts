@@ -97,7 +97,10 @@ function findRefusal(plan: Plan, refuses: (op: RequestOp) => KvRefusal | null): 
   return null;
 }
 
-/** Unlike etcd 3.7, it checks the key first. Sessions store the refusal, so another order would change how old logs replay. */
+/**
+ * Unlike etcd 3.7, it checks the key first. Sessions store the refusal, so another order would change how old logs
+ * replay.
+ */
 function refusesPut(store: MvccStore, op: RequestOp): KvRefusal | null {
   const put = op.requestPut;
   if (put === undefined) return null;
