@@ -25,6 +25,22 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     caughtBy: { search: "objects", check: ["linearizable", "readsOwnCalls", "watchOrdered"] },
   },
   {
+    name: "objects time in pack",
+    what: "the checksum alone vouches for the time of a packed object",
+    file: "src/objects/store/object-table.ts",
+    find: "row && this.rows.verifyTime(row)",
+    replace: "row",
+    caughtBy: { search: "packs", check: "with a flipped bit" },
+  },
+  {
+    name: "objects time in row",
+    what: "the checksum alone vouches for the time of a row that is read",
+    file: "src/objects/store/table.ts",
+    find: "return this.verifyTime(verified(row));",
+    replace: "return verified(row);",
+    caughtBy: { tests: "src/objects/store/table.test.ts" },
+  },
+  {
     name: "objects alarm kept",
     what: "an alarm is not deleted when it runs",
     file: `${RUN}/alarms.ts`,

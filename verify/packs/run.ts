@@ -1,5 +1,5 @@
 // One run: random writes, reads and commits on the database of one copy of objects, and on a map. It begins without
-// packs, as a file of Synod 0.4.0 does, and ends with a flipped bit, which must give an error or no wrong answer.
+// packs, as a file of Synod 0.4.0 does, and ends with flipped bits, each of which must give an error or no wrong answer.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
@@ -26,6 +26,7 @@ export const SITUATIONS = [
   "the file shrinks",
   "the disk is full while space is reclaimed",
   "a flipped bit is found",
+  "a flipped bit of a time is found",
 ] as const;
 type Situation = (typeof SITUATIONS)[number];
 
@@ -35,6 +36,12 @@ const ALL = 10_000;
 const MOST_ROW_BYTES = 14;
 
 type Model = ReadonlyMap<string, Row>;
+
+interface Bit {
+  /** The offset of its byte in the file. */
+  readonly at: number;
+  readonly mask: number;
+}
 
 function drawSettings(dice: Dice): PackSettings {
   // With few bits, many objects have the same hash. The high ones choose a table, and the low ones a slot in it.
@@ -110,7 +117,9 @@ class Run {
     }
     this.#commit(Number.POSITIVE_INFINITY);
     this.#compareAll();
-    this.#flipBit();
+    this.close();
+    this.#flipBit((file) => this.#anyBit(file), "a flipped bit is found");
+    this.#flipBit((file) => this.#bitOfTime(file), "a flipped bit of a time is found");
   }
 
   #step(id: string, deletions: number): void {
@@ -256,24 +265,41 @@ class Run {
     return (this.#store.database.statement(sql).get() as { sum: number }).sum;
   }
 
-  #flipBit(): void {
+  #anyBit(file: Buffer): Bit {
     const dice = this.#dice;
-    this.close();
-    const image = imageOf(this.#path);
     // Skip the zeros, because most of them are unused space.
-    let at = dice.below(image.file.length);
-    while (image.file[at] === 0) at = dice.below(image.file.length);
-    image.file[at]! ^= 1 << dice.below(8);
-    writeImage(this.#path, image);
+    let at = dice.below(file.length);
+    while (file[at] === 0) at = dice.below(file.length);
+    return { at, mask: 1 << dice.below(8) };
+  }
+
+  /** In a pack, the time is right before the record, and its lowest bit tells null from 0. */
+  #bitOfTime(file: Buffer): Bit | null {
+    const row = this.#model.get(this.#dice.pick(this.#ids));
+    const recordAt = row === undefined ? -1 : file.lastIndexOf(row.record);
+    return recordAt === -1 ? null : { at: recordAt - 1, mask: 1 };
+  }
+
+  /** The database is closed before and after, and its file is whole again. */
+  #flipBit(choose: (file: Buffer) => Bit | null, ifFound: Situation): void {
+    const image = imageOf(this.#path);
+    const file = Buffer.from(image.file);
+    const bit = choose(file);
+    if (bit === null) return;
+    const { at, mask } = bit;
+    file[at]! ^= mask;
+    writeImage(this.#path, { ...image, file });
     const found = new Map<string, unknown>();
     try {
       this.#store = this.#open();
       for (const id of this.#ids) found.set(id, plain(this.#store.row("objects", id)));
     } catch {
-      this.reached.add("a flipped bit is found");
+      this.reached.add(ifFound);
     }
     for (const [id, row] of found)
       assert.deepEqual(row, plain(this.#model.get(id) ?? null), `${id}, with a flipped bit at ${at}`);
+    this.close();
+    writeImage(this.#path, image);
   }
 
   close(): void {

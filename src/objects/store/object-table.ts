@@ -72,11 +72,17 @@ export class ObjectTable {
   }
 
   #read(id: string): StoredObject {
-    const packed = this.#packs.get(id);
+    const packed = this.#packedRow(id);
     if (packed !== null) return new StoredObject(id, packed, true);
     const row = this.rows.get(id);
     if (row !== null && isPacked(row)) throw missing(id);
     return new StoredObject(id, row, false);
+  }
+
+  /** Only for an object that has not changed since the last commit. */
+  #packedRow(id: string): Row | null {
+    const row = this.#packs.get(id);
+    return row && this.rows.verifyTime(row);
   }
 
   /** Null deletes it. The record is copied. `packs`: whether packs are used, which they then are for good. */
@@ -134,7 +140,7 @@ export class ObjectTable {
     const row = this.rows.verifyAfter(position);
     if (row === null || !isPacked(row)) return row;
     return this.#transaction.guard(() => {
-      const packed = this.#changed.get(row.id) ?? this.#packs.get(row.id);
+      const packed = this.#changed.get(row.id) ?? this.#packedRow(row.id);
       if (packed === null) throw missing(row.id);
       const { id, due, sum, record } = packed;
       return { id, due, sum, record, position: row.position, bytes: row.bytes + record.length };

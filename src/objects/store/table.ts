@@ -50,14 +50,16 @@ export interface Transaction {
 export function rowOf(id: string, due: number | null, record: Uint8Array): Row {
   let sum = crc32(record);
   for (let i = 0; i < id.length; i += 1) sum = mixByte(sum, id.charCodeAt(i));
-  // Signed, so that it is a small integer to V8.
+  // Signed, so that it is a small integer to V8. It is a stored format, in which null counts as the time 0.
   return { id, due, sum: mixNumber(sum, due ?? 0) | 0, record };
 }
 
-/** SQLite has no checksums of its own. */
+/** SQLite has no checksums of its own. A row from the file also needs `Table.verifyTime`. */
 export function verified(row: Row): Row {
   const { id, due, sum, record } = row;
-  if (typeof id === "string" && ArrayBuffer.isView(record) && rowOf(id, due, record).sum === sum) return row;
+  const hasRightTypes =
+    typeof id === "string" && (due === null || typeof due === "number") && ArrayBuffer.isView(record);
+  if (hasRightTypes && rowOf(id, due, record).sum === sum) return row;
   throw damaged(`the record ${JSON.stringify(id)} has a wrong checksum`);
 }
 
@@ -89,6 +91,8 @@ export class Table {
   changedBytes = 0;
   /** The earliest time of the rows that were put since the one who works them off has last reset this. */
   newlyDue = EARLIEST.due;
+  /** Null until it is looked up. It spares most reads a query, because few programs ever use the time 0. */
+  #mayHaveTimeZero: boolean | null = null;
 
   constructor(name: string, transaction: Transaction) {
     this.#name = name;
@@ -125,15 +129,35 @@ export class Table {
     if (changed !== undefined) return changed;
     return this.#transaction.guard(() => {
       const row = this.#select.get(id) as Row | undefined;
-      if (row !== undefined) return verified(row);
+      if (row !== undefined) return this.verifyTime(verified(row));
       // A search that a damaged entry has misled ends next to that entry.
       this.#checkIndex(this.#neighbours.get(id, id) as Indexed);
       return null;
     });
   }
 
+  /**
+   * The times null and 0 have the same checksum, and are one bit apart in the file, so the index of times must agree.
+   * Call it inside `guard`, with a row as the open transaction has it. Returns the row.
+   */
+  verifyTime(row: Row): Row {
+    const { id, due } = row;
+    if (due !== null && due !== 0) return row;
+    this.#mayHaveTimeZero ??= this.#findsTimeZero("");
+    if (due === null && !this.#mayHaveTimeZero) return row;
+    const isZero = this.#findsTimeZero(`AND rowid = (SELECT rowid FROM ${this.#name} WHERE id = ?)`, id);
+    if (isZero === (due === 0)) return row;
+    throw damaged(`the record ${JSON.stringify(id)} has a wrong time`);
+  }
+
+  #findsTimeZero(condition: string, ...parameters: unknown[]): boolean {
+    const sql = `SELECT 1 FROM ${this.#name} INDEXED BY ${this.#name}_due WHERE due = 0 ${condition} LIMIT 1`;
+    return this.#transaction.statement(sql).get(...parameters) !== undefined;
+  }
+
   /** The row belongs to the table afterwards. */
   put(row: Row): void {
+    if (row.due === 0) this.#mayHaveTimeZero = true;
     if (row.due !== null) this.newlyDue = Math.min(this.newlyDue, row.due);
     this.changedBytes += row.record.length - (this.#unwritten.get(row.id)?.record.length ?? 0);
     this.#unwritten.set(row.id, row);
@@ -210,7 +234,7 @@ export class Table {
     return this.#transaction.guard(() => {
       const row = this.#following.get(position) as (Row & Indexed & { position: number }) | undefined;
       if (row === undefined) return null;
-      verified(row);
+      this.verifyTime(verified(row));
       this.#checkIndex(row);
       return { ...row, bytes: row.id.length + row.record.length };
     });
