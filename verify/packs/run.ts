@@ -1,5 +1,5 @@
 // One run: random writes, reads and commits on the database of one copy of objects, and on a map. It begins without
-// packs, as a file of Synod 0.4.0 does, and ends with flipped bits, each of which must give an error or no wrong answer.
+// packs, as a file of Synod 0.4.0 does, and ends with flipped bits, which must give an error or no wrong answer.
 
 import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, statSync } from "node:fs";
