@@ -1,11 +1,11 @@
 // Creates `test/golden/format/release-<version>`: small data directories written by this version, which later versions
 // must be able to open completely, with their contents and the machines' answers to every command. Run it once for each
-// release, with that release's build and a Node.js that has `node:sqlite`:
+// release, with that release's build and a Node.js that has `node:sqlite`, as root and with FUSE:
 //   node dist/test/format/record.js VERSION
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -23,12 +23,13 @@ import {
 } from "../../src/server/kv/requests/requests-for-tests.js";
 import type { TestClient } from "../../src/sql/hrana/client-for-tests.js";
 import { PROGRAM } from "../support/checkout.js";
-import { freePort } from "../support/free-port.js";
+import { freePort, freePorts } from "../support/free-port.js";
 import { addUser, enableAuth, ROOT } from "../support/gateway-calls.js";
 import { startSynod } from "../support/process.js";
 import { type Launch, RealCluster } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
 import { packDirectory, unpackDirectory } from "./packed-directory.js";
+import { recordVolume } from "./record-volume.js";
 import { openDatabase } from "./released-database.js";
 import { BLOCKED, MAIL_CLUSTERS, openMail } from "./released-mail.js";
 import {
@@ -50,6 +51,7 @@ import {
 import { openNotes } from "./released-notes.js";
 import { openOrders } from "./released-orders.js";
 import { openPages } from "./released-pages.js";
+import { openRival } from "./released-rivals.js";
 import { openShop } from "./released-shop.js";
 import { NODE_IDS, openWallets, WALLET_CLUSTERS, WALLET_KEYS } from "./released-wallets.js";
 
@@ -503,6 +505,23 @@ async function recordJobs(scratch: string): Promise<void> {
   packDirectory(dataDir, join(RELEASED, "jobs"));
 }
 
+/** A replica that has found another cluster on its list for discovery. */
+async function recordRivals(scratch: string): Promise<void> {
+  const port = await freePorts([0, 1, 2]);
+  const hosts = [0, 1, 2].map((i) => `127.0.0.1:${port + i}`);
+  const directories = ["rivals", "rivals-other"].map((name) => join(scratch, name));
+  for (const [i, dataDir] of directories.entries()) {
+    const founder = createReplica({ id: 1, members: { 1: hosts[i]! }, dataDir, machine: jobs });
+    await founder.ready();
+    await founder.close();
+  }
+  const replicas = directories.map((dataDir, i) => openRival(dataDir, hosts, i));
+  await until(() => existsSync(join(directories[0]!, "rivals")));
+  await Promise.all(replicas.map((replica) => replica.close()));
+  packDirectory(directories[0]!, join(RELEASED, "rivals"));
+  save("rivals", { outcomes: [], state: [`n1 (${hosts[1]})`] });
+}
+
 async function recordLedger(scratch: string, name: string, snapshotBytes: number): Promise<void> {
   const outcomes: Outcomes = [];
   const directory = join(scratch, name);
@@ -545,7 +564,9 @@ for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) await recordMail(scr
 await recordOrders(scratch);
 await recordDatabase(scratch);
 await recordPages(scratch);
+await recordVolume(join(RELEASED, "volume"));
 await recordJobs(scratch);
+await recordRivals(scratch);
 await recordLedger(scratch, "ledger", 1 << 20);
 await recordLedger(scratch, "ledger-snapshots", 100);
 rmSync(scratch, { recursive: true });

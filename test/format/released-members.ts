@@ -251,7 +251,7 @@ export function ledger(outcomes: Outcomes): StateMachine<LedgerCommand, unknown,
   return noting(machine, outcomes, shown);
 }
 
-interface Job {
+export interface Job {
   readonly token: number;
   claimedAt?: Date;
 }

@@ -28,7 +28,7 @@ const SOURCES = {
   },
 };
 
-for (const version of ["0.6.0", "0.7.0"]) {
+for (const version of ["0.6.0", "0.7.0", "0.8.0"]) {
   for (const [source, optionsFor] of Object.entries(SOURCES)) {
     test(`openDatabase of ${version} keeps its schema and rows: from the ${source}`, async (t) => {
       const folder = scratchFolder();

@@ -11,10 +11,12 @@ import type { ClusterMember } from "../../src/paxos/cluster/genesis.js";
 import { restoreBackup } from "../../src/server/backup/restore-backup.js";
 import { put, text } from "../../src/server/kv/requests/requests-for-tests.js";
 import { MEMBER } from "../../src/server/kv/state/accounts.js";
+import { freePorts } from "../support/free-port.js";
 import { callGateway, logIn, postToGateway, ROOT } from "../support/gateway-calls.js";
 import { startSynod } from "../support/process.js";
 import { RealCluster } from "../support/real-cluster.js";
 import { scratchFolder } from "../support/scratch-folder.js";
+import { until } from "../support/until.js";
 import { PREVIOUS_RELEASE } from "../system/cluster/earlier-release.js";
 import { unpackDirectory } from "./packed-directory.js";
 import {
@@ -35,6 +37,7 @@ import {
   startMembers,
   TOKEN,
 } from "./released-members.js";
+import { openRival } from "./released-rivals.js";
 
 /** The releases with users, a quota, packs, leader leases and discovery. */
 const SECURED = ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0"];
@@ -302,4 +305,19 @@ for (const version of LATER) {
       });
     });
   }
+}
+
+for (const version of ["0.8.0"]) {
+  test(`a replica of ${version} remembers the other cluster that it has met`, async (t) => {
+    const dataDir = scratchFolder();
+    unpackDirectory(join(released(version), "rivals"), dataDir);
+    await assertSound(dataDir);
+    // Nobody answers at the other two addresses, so only the directory can tell of the rival.
+    const port = await freePorts([0, 1, 2]);
+    const hosts = [0, 1, 2].map((i) => `127.0.0.1:${port + i}`);
+    const replica = openRival(dataDir, hosts, 0);
+    t.after(() => replica.close());
+    const alarm = await until(() => replica.status().alarms.find((text) => /different clusters/.test(text)));
+    assert.ok(alarm.includes(expected(version, "rivals").state[0]!), alarm);
+  });
 }
