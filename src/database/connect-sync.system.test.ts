@@ -2,12 +2,13 @@
 import assert from "node:assert/strict";
 import { AsyncLocalStorage } from "node:async_hooks";
 import { once } from "node:events";
+import { syncBuiltinESMExports } from "node:module";
 import { type TestContext, test } from "node:test";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
-import { promisify } from "node:util";
+import { inspect, promisify } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
-import type { Worker } from "node:worker_threads";
+import threads, { MessagePort, type Worker, type WorkerOptions } from "node:worker_threads";
 import { Registry } from "prom-client";
 import { freePort } from "../../test/support/free-port.js";
 import { startMockBucket } from "../../test/support/mock-bucket.js";
@@ -37,6 +38,60 @@ function column(db: SyncDatabase, sql = "SELECT a FROM t"): unknown[] {
 
 function block(ms: number): void {
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
+/** Starts a database on disk, whose thread the test can stall, as a disk that hangs would, or end. */
+function startWithThread(t: TestContext) {
+  const gate = new Int32Array(new SharedArrayBuffer(4));
+  const running = 0;
+  const asked = 1;
+  const stalled = 2;
+  const prelude = `{
+    const { gate } = require("node:worker_threads").workerData;
+    setInterval(() => Atomics.compareExchange(gate, 0, ${asked}, ${stalled}) && Atomics.wait(gate, 0, ${stalled}), 5);
+  }`;
+  const resume = (): void => {
+    Atomics.store(gate, 0, running);
+    Atomics.notify(gate, 0);
+  };
+  t.after(resume);
+  const { Worker: RealWorker } = threads;
+  let thread!: Worker;
+  threads.Worker = class extends RealWorker {
+    constructor(source: string | URL, options?: WorkerOptions) {
+      super(prelude + source, { ...options, workerData: { ...options?.workerData, gate } });
+      thread = this;
+    }
+  };
+  syncBuiltinESMExports();
+  try {
+    const dataDir = scratchFolder();
+    const stall = (): void => {
+      Atomics.store(gate, 0, asked);
+      while (Atomics.load(gate, 0) !== stalled) block(1);
+    };
+    return { database: start(t, { dataDir }), dataDir, stall, resume, kill: () => void thread.terminate() };
+  } finally {
+    threads.Worker = RealWorker;
+    syncBuiltinESMExports();
+  }
+}
+
+function openWithThread(t: TestContext) {
+  const started = startWithThread(t);
+  return { ...started, db: started.database.connectSync(PATIENT).exec("CREATE TABLE t (a)") };
+}
+
+/** Repeats `call` while it succeeds or gets `SQLITE_BUSY`, and never returns to the event loop. */
+function repeat(call: () => unknown): void {
+  for (let i = 0; i < 2000; i += 1) {
+    try {
+      call();
+    } catch (error) {
+      if ((error as { code?: string }).code !== "SQLITE_BUSY") throw error;
+    }
+    block(10);
+  }
 }
 
 test("three replicas in one callback see each other's writes, also one in pieces beside an iterator", async (t) => {
@@ -222,6 +277,99 @@ test("calls fail after a failed start, a close and the death of the thread", asy
   const [thread] = (await started) as [Worker];
   await Promise.all([thread.terminate(), database.crashed]);
   assert.throws(() => column(db), { code: "CLOSED" });
+});
+
+const CRASHED = {
+  code: "CLOSED",
+  message: /^replica 1 has stopped, because its thread has crashed.*open the database again/,
+};
+
+test("Y3 dead thread: a program that never yields gets the same error as one that does, and can start again", async (t) => {
+  const { database, db, dataDir, stall, kill } = openWithThread(t);
+  const insert = db.prepare("INSERT INTO t VALUES (1)");
+  insert.run();
+  const rows = db.prepare("WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT i FROM n").iterate();
+  const writer = database.connectSync();
+  stall();
+  kill();
+  assert.throws(() => repeat(() => writer.exec("INSERT INTO t VALUES (2)")), CRASHED);
+  assert.throws(() => repeat(() => rows.next()), CRASHED);
+  for (const call of [insert.run.bind(insert), () => column(db), () => column(database.connectSync())])
+    assert.throws(call, CRASHED);
+  assert.throws(() => db.transaction(column)(db), CRASHED);
+  assert.equal(writer.close().open, false);
+  assert.deepEqual(column(start(t, { dataDir }).connectSync(PATIENT)), [1]);
+
+  const early = db
+    .transaction(() => {})
+    .async()
+    .catch((error: Error) => error);
+  assert.match((await database.crashed).message, /exited/);
+  assert.throws(() => column(db), (await early)!);
+});
+
+test("Y3 dead reads: reads that need no answer from the thread notice its death too", async (t) => {
+  const { db, kill } = openWithThread(t);
+  column(db);
+  kill();
+  assert.throws(() => repeat(() => column(db)), CRASHED);
+
+  const other = openWithThread(t);
+  const body = JSON.stringify({
+    requests: [{ type: "execute", stmt: { sql: "SELECT 1" } }, { type: "close" }],
+  });
+  const read = () => other.database.fetch("http://synod/v2/pipeline", { method: "POST", body });
+  assert.ok((await read()).ok);
+  other.db.exec("BEGIN; INSERT INTO t VALUES (1)");
+  other.kill();
+  assert.throws(() => repeat(() => column(other.db)), CRASHED);
+  assert.match(await (await read()).text(), /CLOSED/);
+});
+
+test("Y3 dead commit: a commit that is in flight when the thread dies has an unknown outcome", (t) => {
+  const { db, stall, kill } = openWithThread(t);
+  db.exec("BEGIN; INSERT INTO t VALUES (1)");
+  stall();
+  // The first nap comes after the commit has been sent.
+  t.mock.method(Atomics, "wait", kill, { times: 1 });
+  assert.throws(() => db.exec("COMMIT"), { code: "OUTCOME_UNKNOWN", message: /its thread has crashed/ });
+});
+
+test("Y3 dead blocks: a statement that waits for a block when the thread dies invites no retry", (t) => {
+  const { database, stall, kill } = startWithThread(t);
+  const db = database.connectSync(PATIENT);
+  const { postMessage } = MessagePort.prototype;
+  t.mock.method(MessagePort.prototype, "postMessage", function (this: MessagePort, ...values: [unknown]) {
+    if (inspect(values, { depth: 3 }).includes("readBlocks")) {
+      t.mock.restoreAll();
+      stall();
+      kill();
+    }
+    return postMessage.apply(this, values);
+  });
+  db.exec("CREATE TABLE t (a)");
+  assert.throws(() => column(database.connectSync(PATIENT)), CRASHED);
+});
+
+test("Y3 stalled thread: one that is silent for too long fails calls, but is not taken for dead", (t) => {
+  const { db, stall, resume } = openWithThread(t);
+  db.exec("BEGIN; INSERT INTO t VALUES (1)");
+  stall();
+  // Silence is counted in naps, so shorter ones spare the test most of the wait.
+  const { wait } = Atomics;
+  const naps = t.mock.method(Atomics, "wait", (words: Int32Array, at: number, seen: number) =>
+    wait(words, at, seen, 10),
+  );
+  assert.throws(() => db.exec("COMMIT"), { code: "OUTCOME_UNKNOWN", message: /has not answered/ });
+  assert.throws(() => db.exec("ROLLBACK; INSERT INTO t VALUES (2)"), { code: "SQLITE_BUSY" });
+  naps.mock.restore();
+  resume();
+  const insert = (): never => {
+    db.exec("INSERT INTO t VALUES (3)");
+    throw new Error("it is written");
+  };
+  assert.throws(() => repeat(insert), /it is written/);
+  assert.deepEqual(column(db, "SELECT a FROM t WHERE a > 1"), [3]);
 });
 
 test("a connection works behind a Proxy, as that of better-sqlite3 does", (t) => {

@@ -2,6 +2,7 @@
 import type { Mutant } from "./mutant.js";
 
 const BY_TEST = { tests: "src/database/sync-rules.test.ts" };
+const WITH_THREADS = { tests: "src/database/connect-sync.system.test.ts" };
 
 export const SYNC_MUTANTS: readonly Mutant[] = [
   {
@@ -139,6 +140,22 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     find: "this.#watchIdleness();\n        return this.#attempt;",
     replace: "return this.#attempt;",
     caughtBy: BY_TEST,
+  },
+  {
+    name: "Y3 dead commit",
+    what: "a commit that was in flight when the thread died is reported as not written",
+    file: "src/database/program/sync/sleeper.ts",
+    find: "replica.unansweredError()",
+    replace: "replica.closedError()",
+    caughtBy: WITH_THREADS,
+  },
+  {
+    name: "Y3 dead reads",
+    what: "only a call that waits for the thread notices its death",
+    file: "src/database/program/remote-replica.ts",
+    find: "this.port.isOpen && !this.hasDied",
+    replace: "this.port.isOpen",
+    caughtBy: WITH_THREADS,
   },
   {
     name: "Y4 begin",

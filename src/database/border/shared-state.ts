@@ -74,7 +74,7 @@ export class SharedState {
     Atomics.add(this.words, Word.signsOfLife, 1);
   }
 
-  /** It changes after each delivery to the program, and as long as the replica's thread lives. */
+  /** It changes after each delivery to the program, and as long as the replica's thread runs. */
   get rings(): number {
     return Atomics.load(this.words, Word.rings);
   }

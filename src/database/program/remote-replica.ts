@@ -20,12 +20,19 @@ import { KeepAlive } from "./keep-alive.js";
 
 /** Readings of a real clock only refine what the replica knows, so not every delivery needs one. */
 const CLOCK_INTERVAL_MS = 50;
+/** It takes a message to find out whether the thread has ended, which is more than most reads take. */
+const END_CHECK_INTERVAL_MS = 100;
+/** It leaves out what has ended the thread, because Node.js tells that only through the event loop. */
+const DEATH =
+  "has stopped, because its thread has crashed or run out of memory (database.crashed has the error): open the database again, or restart the process";
 
 /** Where a replica runs. */
 export interface ReplicaHost {
   readonly end: ChannelEnd;
   /** Resolves with the cause if its thread ends before `release`. */
   readonly died?: Promise<Error>;
+  /** Tells the same without the event loop. It is never true of a thread that is only slow or stalled. */
+  hasEnded?(): boolean;
   /** Takes the next delivery without the event loop, if there is one. Only a replica in another thread has this. */
   readonly takeDelivery?: () => object | undefined;
   /** The program's variables, if the thread has a copy that must follow them, because keys for backups are renewed. */
@@ -54,6 +61,8 @@ export class RemoteReplica {
   #sentClock: ClockReading | undefined;
   #sentEnvironment = "";
   #closing: Promise<void> | null = null;
+  #hasDied = false;
+  #nextEndCheckAt = Number.NEGATIVE_INFINITY;
   /** This counts the commits whose answer a synchronous call has given up on, unknown to the published state. */
   abandonedCommits = 0;
   /** It is null unless the program is the supervisor of a volume. */
@@ -93,12 +102,25 @@ export class RemoteReplica {
 
   /** False once it is closing or has stopped. */
   get isOpen(): boolean {
-    return !this.isClosing && this.remote.failure === null && this.shared.read().isOpen;
+    return !this.isClosing && this.remote.failure === null && !this.hasDied && this.shared.read().isOpen;
   }
 
   /** If not, a call has no effect, and need not be sent. */
   get takesCalls(): boolean {
-    return this.port.isOpen && !this.isClosing;
+    return this.port.isOpen && !this.hasDied && !this.isClosing;
+  }
+
+  /**
+   * Y3: a program that never returns to the event loop learns it here too. The port stays open until `died`, because
+   * answers may be left in it, and the thread may still have the directory.
+   */
+  get hasDied(): boolean {
+    if (this.#hasDied || this.#host.hasEnded === undefined || !this.port.isOpen) return this.#hasDied;
+    const now = this.clock.now();
+    if (now < this.#nextEndCheckAt) return false;
+    this.#nextEndCheckAt = now + END_CHECK_INTERVAL_MS;
+    this.#hasDied = this.#host.hasEnded();
+    return this.#hasDied;
   }
 
   /** Whether `close` has been called. */
@@ -133,9 +155,9 @@ export class RemoteReplica {
 
   closedError(): Closed {
     const { failure } = this.remote;
-    return new Closed(
-      `replica ${this.status().id} ${failure === null ? "is closed" : `has stopped: ${failure.message}`}`,
-    );
+    const { id } = this.status();
+    if (this.#hasDied) return new Closed(`replica ${id} ${DEATH}`);
+    return new Closed(`replica ${id} ${failure === null ? "is closed" : `has stopped: ${failure.message}`}`);
   }
 
   /** For SQL that was sent, and has had no answer when the port has ended. */
@@ -175,6 +197,7 @@ export class RemoteReplica {
   #onDeath(error: Error): void {
     const { id } = this.status();
     const text = `replica ${id} has stopped, because its thread has crashed: ${messageOf(error)}`;
+    this.#hasDied = true;
     this.remote.onThreadDeath({ text, code: "STOPPED", members: [id], error });
   }
 }

@@ -27,6 +27,17 @@ function environment(): NodeJS.ProcessEnv {
   return { ...process.env, NODE_OPTIONS: "" };
 }
 
+/**
+ * Node.js closes the ports of a thread that ends, even if none of its JavaScript runs any more. Without the event loop,
+ * that shows only in the result of `postMessage`, which is true while the other end exists. That is not documented, so
+ * a runtime that does not say true now is never believed. The replica ignores these messages.
+ */
+function endDetectorOf(port: MessagePort): () => boolean {
+  const reaches = (): boolean => (port.postMessage(null) as unknown) === true;
+  const isTelling = reaches();
+  return () => isTelling && !reaches();
+}
+
 class ReplicaThread {
   readonly #worker: Worker;
   readonly #lingerMs: number;
@@ -78,11 +89,13 @@ class ReplicaThread {
     });
     clearTimeout(this.#lingerTimer);
     this.#keepAlive(port1, true);
+    const hasEnded = endDetectorOf(port1);
     this.#worker.postMessage({ setup, port: port2 } satisfies StartMessage, [port2]);
     const usesStore = setup.replica.backupPlan !== null || setup.replica.restore !== null;
     return {
       end: port1,
       died,
+      hasEnded,
       takeDelivery: () => receiveMessageOnPort(port1)?.message,
       ...(usesStore && { environment }),
       keepAlive: (isNeeded) => {

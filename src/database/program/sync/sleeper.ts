@@ -6,8 +6,8 @@ import type { Steps, Wait } from "./waits.js";
 
 const NAP_MS = 250;
 /**
- * A sleeping thread would not hear that the other has died. But that rings once a second, so it is given up after this
- * time, which is counted in naps, because the whole process may have been paused.
+ * The replica's thread rings once a second. If it stalls, calls fail after this time, until it rings again. The time is
+ * counted in naps, because the whole process may have been paused.
  */
 const MAX_SILENCE_MS = 10_000;
 const SILENT = `the replica's thread has not answered for ${MAX_SILENCE_MS / 1000} s`;
@@ -33,9 +33,12 @@ export class Sleeper {
   }
 
   #sleepThrough(wait: Wait): void {
-    const { port, shared } = this.#replica;
+    const replica = this.#replica;
+    const { port, shared } = replica;
     port.flush();
     for (;;) {
+      // Before the deliveries are taken, so that no answer of a dead thread is missed.
+      const { hasDied } = replica;
       const { rings } = shared;
       if (rings !== this.#lastRings) this.#silentMs = 0;
       this.#lastRings = rings;
@@ -45,12 +48,16 @@ export class Sleeper {
         port.receive(delivery);
       }
       if (wait.outcome !== null) return;
+      if (hasDied) {
+        wait.reject(wait.mayCommit ? replica.unansweredError() : replica.closedError());
+        return;
+      }
       if (this.#silentMs >= MAX_SILENCE_MS) break;
       shared.giveSignOfLife();
       shared.sleepUntilRing(rings, NAP_MS);
       this.#silentMs += NAP_MS;
     }
-    if (wait.mayCommit) this.#replica.abandonedCommits += 1;
+    if (wait.mayCommit) replica.abandonedCommits += 1;
     wait.reject(wait.mayCommit ? new OutcomeUnknown(SILENT) : new Unavailable(SILENT));
   }
 }

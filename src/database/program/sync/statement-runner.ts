@@ -1,5 +1,6 @@
 // Runs one statement of a synchronous connection on a view, within its time limit, and measures it.
 
+import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { orError, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Conditions, Connection, Execution } from "../../engine/connection.js";
 import type { SqlText } from "../../engine/statement-kind.js";
@@ -110,8 +111,11 @@ export class StatementRunner implements Conditions {
     const { failure } = functions;
     functions.failure = null;
     if (!(error instanceof SqlError)) return error;
-    this.#context.program.quickReads.observations.noteError(error.code);
-    return failure !== null && error.code === "SQLITE_ERROR" ? failure.thrown : error;
+    const { program, replica } = this.#context;
+    // The engine reports a block that it could not get as `SQLITE_BUSY`, but no retry brings a dead thread back.
+    const cause = error.code === "SQLITE_BUSY" && replica.hasDied ? sqlErrorOf(replica.closedError()) : error;
+    program.quickReads.observations.noteError(cause.code);
+    return failure !== null && cause.code === "SQLITE_ERROR" ? failure.thrown : cause;
   }
 
   /** Neither the program nor its transaction hangs while SQL runs (B4). */

@@ -48,7 +48,7 @@ export class ProgramWatchdog {
   #check(): void {
     const replica = this.#replica;
     const context = this.#context;
-    // A program that sleeps in a synchronous call learns that this thread lives.
+    // A program that sleeps in a synchronous call learns that this thread has not stalled.
     this.#shared.ring();
     const { signsOfLife } = this.#shared;
     this.#silentChecks = signsOfLife === this.#signsOfLife ? this.#silentChecks + 1 : 0;
