@@ -1,15 +1,14 @@
-// Runs the compiled tests of a suite: `--quick` (the default), `--system`, `--search`, `--tools` or `--nightly`. With
-// words, it runs the tests whose path contains one of them, from any suite unless one is named. With `--except`, it
-// runs the other tests of the suite.
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+// Runs the compiled tests of a suite: `--quick` (the default), `--system`, `--search`, `--tools` or `--large`. With
+// words, it runs the tests whose path contains one of them, from any suite unless one is named.
+import { appendFileSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { dirname, join, sep } from "node:path";
 import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { suiteOf, TEST_SUITES } from "../dist/test/support/suites.js";
 import { HAS_SQLITE, installNewerNode } from "./sqlite-node.js";
 
-const SUITES = ["nightly", "system", "search", "tools", "quick"];
 /** These start first, in this order, so that no core is idle while a long one finishes. */
 const LONGEST = [
   // It installs the packages that `sqlite-orms-faults` needs too. Side by side, both would install them.
@@ -41,9 +40,6 @@ const AT_ONCE = availableParallelism() + 1;
 /** For each process: one that leaves something open after a failure would never end. */
 const TIMEOUT_MS = 900_000;
 
-/** A path names its suite in a folder or in the file's name: `test/system/x.test.js`, `x.search.test.js`. */
-const suiteOf = (file) =>
-  SUITES.find((suite) => file.includes(`/${suite}/`) || file.includes(`.${suite}.`)) ?? "quick";
 const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part));
 
 /** Tests with these words in their path need `node:sqlite`. For those in src/, another driver will do. */
@@ -56,7 +52,10 @@ const canRun = (file) =>
 const mayShare = (file) =>
   suiteOf(file) === "quick" && !/^(before|after)(Each)?\(/m.test(readFileSync(file, "utf8"));
 
-/** Returns the modules to run, in the order of `files`. Each is a file of tests, or imports several. */
+/**
+ * Returns the modules to run, in the order of `files`, each with the files that it runs. A module is a file of tests,
+ * or imports several.
+ */
 function modulesFor(files, folder) {
   const groups = [];
   const lastByKey = new Map();
@@ -68,12 +67,13 @@ function modulesFor(files, folder) {
     }
     lastByKey.get(key).push(file);
   }
-  return groups.map((group) => {
+  const entries = groups.map((group) => {
     const name = join(folder, group[0].replaceAll("/", "-"));
     const module =
       group.length === 1 ? group[0] : importing(group, `${name}-and-${group.length - 1}-more.mjs`);
-    return canRun(group[0]) ? module : onNewerNode(module, `${name}-on-newer-node.mjs`);
+    return [canRun(group[0]) ? module : onNewerNode(module, `${name}-on-newer-node.mjs`), group];
   });
+  return new Map(entries);
 }
 
 /** Writes a module that imports `files`, and returns its path. */
@@ -97,19 +97,18 @@ function onNewerNode(module, path) {
 
 process.chdir(dirname(dirname(fileURLToPath(import.meta.url))));
 const args = process.argv.slice(2);
-const suite = SUITES.find((name) => args.includes(`--${name}`));
-const isInverted = args.includes("--except");
-const words = args.filter((word) => word !== `--${suite}` && word !== "--except");
-const isAnySuite = suite === undefined && words.length > 0 && !isInverted;
+const suite = TEST_SUITES.find((name) => args.includes(`--${name}`));
+const words = args.filter((word) => word !== `--${suite}`);
+const isAnySuite = suite === undefined && words.length > 0;
 const chosen = readdirSync("dist", { recursive: true })
   .map((name) => join("dist", name).replaceAll(sep, "/"))
   .filter((file) => file.endsWith(".test.js"))
   .filter((file) => isAnySuite || suiteOf(file) === (suite ?? "quick"))
-  .filter((file) => words.length === 0 || words.some((word) => file.includes(word)) !== isInverted)
+  .filter((file) => words.length === 0 || words.some((word) => file.includes(word)))
   .sort((a, b) => rankOf(a) - rankOf(b) || a.localeCompare(b));
 if (chosen.length === 0) {
   console.error(
-    `no test matches ${args.join(" ")}: give --system, --search, --tools, --nightly, or words from the paths of tests`,
+    `no test matches ${args.join(" ")}: give --system, --search, --tools, --large, or words from the paths of tests`,
   );
   process.exit(2);
 }
@@ -123,8 +122,19 @@ process.env.NODE_COMPILE_CACHE ??= join(folder, "compiled");
 if (chosen.every((file) => ["quick", "search"].includes(suiteOf(file))))
   delete process.env.NODE_EXTRA_CA_CERTS;
 
+// CI names a file, and lists the slowest tests from it. Tests that start this runner must not add theirs.
+const timesFile = process.env.TEST_TIMES_FILE;
+delete process.env.TEST_TIMES_FILE;
+
+const modules = modulesFor(chosen, folder);
 // `node --test` would sort the files by name.
-run({ files: modulesFor(chosen, folder), concurrency: AT_ONCE, timeout: TIMEOUT_MS })
+run({ files: [...modules.keys()], concurrency: AT_ONCE, timeout: TIMEOUT_MS })
+  .on("test:complete", ({ name, details }) => {
+    if (timesFile === undefined || !modules.has(name)) return;
+    const [first, ...others] = modules.get(name);
+    const rest = others.length === 0 ? "" : ` and ${others.length} more`;
+    appendFileSync(timesFile, `${Math.round(details.duration_ms / 1000)} ${first}${rest}\n`);
+  })
   .on("test:fail", () => {
     process.exitCode = 1;
   })

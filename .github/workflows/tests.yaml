@@ -18,24 +18,9 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part:
-          [
-            lint,
-            quick,
-            versions,
-            system,
-            guides,
-            etcd,
-            programs,
-            release,
-            playground,
-            chaos,
-            simulators,
-            searches,
-            mutants,
-          ]
+        part: [core, protocol, library, server, programs, database, objects, volume]
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 60
     # .ci/run expects Debian and root. The tests of deploy/ create namespaces.
     container:
       image: node:20-bookworm
@@ -45,7 +30,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - uses: ./.github/actions/prepare
-      - run: .ci/run ${{ matrix.part }}
+      - run: .ci/run --only ${{ matrix.part }}
 
   # The suites need Linux, so these run the tests of the portable parts, and use the library and the server for real.
   others:

@@ -1,5 +1,5 @@
 // `database.sqlite3` on simulated replicas: what a connection does after faults that a local file does not have.
-// test/orms/nightly/sqlite3.js compares the rest with the package itself.
+// test/orms/large/sqlite3.js compares the rest with the package itself.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { promisify } from "node:util";

@@ -44,7 +44,7 @@ function step(title: string, program: string, args: readonly string[]): void {
 
 helpIfAsked(USAGE);
 const { tests, searches, unknown, onlyLists } = readArguments();
-const runs = runsOf("check").filter((run) => searches.includes(run.split(" ")[0]!));
+const runs = runsOf("check", searches);
 if (unknown.length > 0) console.error(`selecting everything, because ${unknown[0]} may affect any test`);
 if (onlyLists) {
   for (const test of tests) console.log(test);

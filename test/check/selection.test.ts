@@ -20,7 +20,7 @@ const SOURCES: readonly SourceFile[] = Object.entries({
   "test/support/child.ts": "",
   "test/system/guide.test.ts": 'import "../support/a.js"; readText("docs/a.md"); startSynod([]);',
   "test/system/sqlite.test.ts": "",
-  "test/system/sqlite.nightly.test.ts": "",
+  "test/system/sqlite.large.test.ts": "",
   "verify/packs/a.ts": 'import "../../src/database/index.js";',
   "verify/grid/a.ts": 'import "../../src/paxos/a.js";',
   "verify/search/main.ts": 'import "../packs/a.js"; import "../pool/a.js";',
@@ -56,7 +56,7 @@ test("a low layer reaches up through other layers, but not sideways", () => {
 });
 
 test("a test selects itself, unless it was removed", () => {
-  for (const path of ["src/paxos/a.test.ts", "test/system/sqlite.nightly.test.ts"])
+  for (const path of ["src/paxos/a.test.ts", "test/system/sqlite.large.test.ts"])
     assert.deepEqual(selected(path), [path, HOUSE]);
   assert.deepEqual(selected("src/paxos/removed.test.ts"), [HOUSE]);
 });

@@ -4,6 +4,7 @@ import { posix } from "node:path";
 import { isPartOfSearch, isSeeded, SEARCHES } from "../../verify/search/searches.js";
 import { LAYOUT } from "../house/layers.js";
 import type { SourceFile } from "../house/source-text.js";
+import { suiteOf } from "../support/suites.js";
 
 export interface Selection {
   /** The paths of their sources. */
@@ -21,7 +22,7 @@ const TABLE_OF_SEARCHES = "verify/search/searches.ts";
 
 const isIn = (path: string, folder: string): boolean => path === folder || path.startsWith(`${folder}/`);
 const isTest = (path: string): boolean => path.endsWith(".test.ts");
-const isNightly = (path: string): boolean => /[./]nightly[./]|\.tools\./.test(path);
+const isSlow = (path: string): boolean => ["large", "tools"].includes(suiteOf(path));
 /** All of src/ is below these tests, and they take too long to run them for every change. */
 const isEndToEnd = (path: string): boolean => isIn(path, "test/system");
 const layerOf = (path: string): string | undefined => LAYERS.find((layer) => isIn(path, layer));
@@ -30,7 +31,7 @@ const layerOf = (path: string): string | undefined => LAYERS.find((layer) => isI
 export function everything(sources: readonly SourceFile[]): Selection {
   const tests = sources.map(({ path }) => path).filter(isTest);
   return {
-    tests: tests.filter((path) => !isNightly(path) && !isEndToEnd(path)),
+    tests: tests.filter((path) => !isSlow(path) && !isEndToEnd(path)),
     searches: [...SEARCHES.keys()],
     unknown: [],
   };
@@ -60,7 +61,7 @@ export function select(changed: readonly string[], sources: readonly SourceFile[
   });
 
   const isSelected = (path: string): boolean => {
-    if (isNightly(path)) return changed.includes(path);
+    if (isSlow(path)) return changed.includes(path);
     if (isEndToEnd(path)) return fromOthers.has(path) || layers.some((layer) => isNamedAfter(path, layer));
     // These read every source and document.
     if (isIn(path, "test/house")) return changed.length > 0;

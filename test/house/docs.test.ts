@@ -207,35 +207,3 @@ test("docs/learning.md begins with the claims of the lecture, each with its func
     assert.ok(readText(testPath).includes(`test("${claim}: `), `${claim}: ${testPath} has no test of it`);
   }
 });
-
-test("the parts of CI have every command of `npm run test:all`, and no search is smaller there", () => {
-  const { scripts } = manifest;
-  const commands = scripts["test:all"]!.replace("npm run test:search", scripts["test:search"]!).split(" && ");
-  const lines = readText(".ci/run").replace(/^#.*/gm, "");
-  // `verify/search/searches.test.ts` has the suites.
-  for (const command of commands.filter((each) => !each.includes("--suite")))
-    assert.match(lines, new RegExp(`${command}(?: -- --quick| -- --except .*)?$`, "m"));
-  for (const [, command, words] of lines.matchAll(/step (.*) --except (.*)/g))
-    assert.ok(lines.includes(`step ${command} ${words}\n`), `no part runs ${words}`);
-});
-
-test("every part of .ci/run is a job of the hosted workflow, and runs by default or else at night", () => {
-  const script = readText(".ci/run");
-  const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
-  assert.ok(script.includes(`PARTS=(${parts.join(" ")})`));
-  const jobs = /part:\s*\[([^\]]*)\]/.exec(readText(".github/workflows/tests.yaml"))![1]!;
-  assert.deepEqual(jobs.match(/\w+/g), parts);
-  const atNight = /^ +step \.ci\/run (.*)/m.exec(readText(".ci/nightly"))![1]!.split(" ");
-  const byDefault = /^default_run\(\) \{$.*?^\}/ms.exec(script)![0];
-  for (const part of parts.filter((name) => !atNight.includes(name)))
-    assert.match(byDefault, new RegExp(`(part_|run_part |for part in[ \\w]* )${part}\\b`));
-});
-
-test("every part of .ci/nightly can be named, and has a row in CONTRIBUTING.md", () => {
-  const script = readText(".ci/nightly");
-  const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
-  assert.deepEqual(/^PARTS=\(([^)]*)\)/m.exec(script)![1]!.match(/\w+/g), parts);
-  const [, table] = readText("CONTRIBUTING.md").split("| part | what it runs at night |");
-  const listed = rowsOf(table!.split("\n\n")[0]!).flatMap(([names]) => names!.match(/\w+/g) ?? []);
-  assert.deepEqual(listed, parts);
-});

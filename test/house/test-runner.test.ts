@@ -1,31 +1,35 @@
 // scripts/test.js in a small project of its own: one summary counts all tests, also those that need a newer Node.js.
 import assert from "node:assert/strict";
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { test } from "node:test";
 import { ROOT } from "../support/checkout.js";
 import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 
 /** Each file has one test with the given body. */
-function runTests(bodies: Record<string, string>, ...args: string[]): ReturnType<typeof run> {
+function runTests(bodies: Record<string, string>, args: string[] = [], env = {}): ReturnType<typeof run> {
   const cwd = scratchFolder();
-  for (const name of ["scripts", "package.json"])
+  for (const name of ["scripts", "package.json", "dist/test/support/suites.js"])
     cpSync(join(ROOT, name), join(cwd, name), { recursive: true });
   symlinkSync(join(ROOT, "node_modules"), join(cwd, "node_modules"));
-  mkdirSync(join(cwd, "dist"));
   for (const [name, body] of Object.entries(bodies)) {
     const text = `import { test } from "node:test"; test("${name}", async () => { ${body} });`;
-    writeFileSync(join(cwd, `dist/${name}.test.js`), text);
+    const path = join(cwd, `dist/${name}.test.js`);
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, text);
   }
   // With this variable, a nested test run would report to this one.
-  return run(process.execPath, ["scripts/test.js", ...args], { cwd, env: { NODE_TEST_CONTEXT: undefined } });
+  return run(process.execPath, ["scripts/test.js", ...args], {
+    cwd,
+    env: { NODE_TEST_CONTEXT: undefined, ...env },
+  });
 }
 
 test("one summary has the quick tests of both versions of Node.js, with the reason for each failure", async () => {
   const { status, stdout } = await runTests({
     plain: "",
-    "plain.nightly": "",
+    "plain.large": "",
     "sqlite-good": 'await import("node:sqlite");',
     "sqlite-bad": 'throw new Error("the reason");',
   });
@@ -40,7 +44,20 @@ test("a test process that dies on the newer Node.js fails the run", async () => 
   assert.match(stdout, /\bfail 1\b/);
 });
 
-test("--except runs the rest of one suite", async () => {
-  const { stdout } = await runTests({ kept: "", "kept.nightly": "", guide: "" }, "--except", "guide");
-  assert.deepEqual(stdout.match(/(?<=✔ )\S+/g), ["kept"]);
+test("a file's name decides its suite, and no folder but test/system/ does", async () => {
+  const files = ["search/a", "search/b.tools", "c.search", "test/system/d", "test/system/e.large"];
+  const bodies = Object.fromEntries(files.map((name) => [name, ""]));
+  for (const [i, suite] of ["--quick", "--tools", "--search", "--system", "--large"].entries()) {
+    const { stdout } = await runTests(bodies, [suite]);
+    assert.deepEqual(stdout.match(/(?<=✔ )\S+/g), [files[i]]);
+  }
+});
+
+test("the time of each process goes into the file that CI names, which the tests do not see", async () => {
+  const TEST_TIMES_FILE = join(scratchFolder(), "times");
+  const body = 'if (process.env.TEST_TIMES_FILE) throw new Error("inherited");';
+  const { status } = await runTests({ a: body, b: body, "other/sqlite": body }, [], { TEST_TIMES_FILE });
+  assert.equal(status, 0);
+  const names = readFileSync(TEST_TIMES_FILE, "utf8").match(/(?<=^\d+ ).*/gm);
+  assert.deepEqual(names?.sort(), ["dist/a.test.js and 1 more", "dist/other/sqlite.test.js"]);
 });

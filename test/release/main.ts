@@ -10,7 +10,7 @@ import { scratchFolder } from "../support/scratch-folder.js";
 
 /** They run at the same time, because they often wait. */
 const PARTS = ["kubernetes", "kubernetes-sql", "prometheus", "walk", "compose", "memory", "archive", "files"];
-/** The nightly run has the others. */
+/** The others take minutes. */
 const QUICK_PARTS = ["walk", "archive", "files"];
 const USAGE = `npm run test:release -- [--quick] [PART...]
 

@@ -1,4 +1,4 @@
-// Synod under the fake timers of `node:test`. The nightly run does the same with Vitest and Jest.
+// Synod under the fake timers of `node:test`. `npm run test:frameworks` does the same with Vitest and Jest.
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";

@@ -169,7 +169,7 @@ for (const opener of ["openDatabase", "connectDatabase"])
   });
 
 test("the guide names the versions that are tested", () => {
-  const pinned = ["package.json", "nightly/package.json", "nightly/requirements.txt"]
+  const pinned = ["package.json", "large/package.json", "large/requirements.txt"]
     .map((name) => readText(`test/orms/${name}`))
     .join()
     .replaceAll(/": "|==/g, "@");

@@ -1,4 +1,4 @@
-// Installs the programs of others that the nightly tests run, once for a checkout.
+// Installs the programs of others that the large tests run, once for a checkout.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../support/checkout.js";

@@ -23,7 +23,7 @@ const STOPS = ["SIGINT", "SIGTERM"] as const;
 async function main(args: readonly string[]): Promise<number> {
   const options = readOptions(args);
   const { name, suite, seed, scenario, scenarioFile, check } = options;
-  if (suite !== undefined) return runSuite(runsOf(suite, options.time), options.list === true);
+  if (suite !== undefined) return runSuite(runsOf(suite), options.list === true);
   if (check !== undefined) return (await import("../sim/cli/check-file.js")).checkFile(check);
   const { needsSqlite, load } = seeded(name);
   if (needsSqlite && !HAS_SQLITE) return runNode([join(ROOT, "scripts/with-sqlite.js"), PROGRAM, ...args]);

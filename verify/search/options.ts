@@ -26,7 +26,6 @@ export interface Options extends ScenarioFiles {
   readonly show?: true;
   readonly check?: string;
   readonly suite?: Suite;
-  readonly time?: "real" | "virtual";
   readonly list?: true;
 }
 
@@ -42,7 +41,7 @@ const NEEDS: readonly (readonly [flags: readonly Flag[], modes: readonly Flag[]]
   ],
   [["faults", "show"], ["seed"]],
   [["state"], ["seeds", "hours"]],
-  [["time", "list"], ["suite"]],
+  [["list"], ["suite"]],
 ];
 const OF_SCENARIOS: readonly Flag[] = ["scenario", "history", "save", "check"];
 
@@ -122,7 +121,6 @@ function commandLine(): Command {
     )
     .optionsGroup("Several searches:")
     .addOption(new Option("--suite <name>", "run them one after the other").choices(SUITES))
-    .addOption(new Option("--time <kind>", "only those with this kind of time").choices(["real", "virtual"]))
     .option("--list", "only print the arguments of each run")
     .addHelpText(
       "after",

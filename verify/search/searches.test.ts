@@ -1,4 +1,4 @@
-// The table has every search that exists, each of its suites is run by something, and the manual lists it.
+// The table has every search that exists, and the manual lists it. `test/ci/` checks that something runs each.
 import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { join, sep } from "node:path";
@@ -17,23 +17,16 @@ test("every search in verify/ is in the table", () => {
   assert.deepEqual(new Set(unlisted), new Set(["explore", "mutants", "search"]));
 });
 
-test("every search runs at night, those with seeds also in CI, and the manual has each", () => {
+test("every search with seeds gets new ones at night, and the manual has each search", () => {
   const manual = readText("docs/internals/verification.md");
   for (const [name, { suites }] of SEARCHES) {
     assert.ok(manual.includes(`\n| \`${name}\` |`), name);
-    // It is a part of `sqlite`.
-    if (name === "sessions") continue;
-    assert.ok(suites.nightly, name);
-    assert.ok(suites.ci || !isSeeded(name), name);
+    // `sessions` is a part of `sqlite`.
+    if (isSeeded(name) && name !== "sessions") assert.ok(suites.nightly, name);
   }
 });
 
-test("every suite is run, with options that the runner takes", () => {
-  const scripts = ["package.json", ".ci/run", ".ci/nightly"].map((path) => readText(path)).join("\n");
-  assert.ok(readText("test/check/main.ts").includes('runsOf("check")'));
-  for (const suite of [...SUITES.filter((name) => name !== "check"), "ci --time real", "ci --time virtual"])
-    assert.match(scripts, new RegExp(`suite ${suite}(?:\\n|"| &&| \\|)`), suite);
-  assert.deepEqual([...runsOf("ci", "real"), ...runsOf("ci", "virtual")].sort(), runsOf("ci").sort());
+test("every suite has options that the runner takes", () => {
   for (const run of SUITES.flatMap((suite) => runsOf(suite))) {
     const args = run.split(" ");
     if (isSeeded(args[0]!)) assert.equal(readOptions(args).name, args[0]);

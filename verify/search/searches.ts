@@ -1,5 +1,5 @@
-// The table of all searches, with what each suite runs of them. `npm run check`, `npm run test:search`, CI and the
-// nightly run have no lists of their own.
+// The table of all searches, with what each suite runs of them. `test/ci/parts.ts` shares the suite `ci` among CI's
+// core and its shifts. That suite has whole campaigns, and `nightly` has only new seeds.
 import type { ScenarioFiles } from "../sim/cli/search.js";
 import type { Search } from "./search.js";
 
@@ -60,7 +60,7 @@ const SEEDED = {
     folders: ["verify/sim"],
     load: async (files) => (await import("../sim/cli/search.js")).clusterSearch({ ...files, leases: true }),
     hasScenarioFiles: true,
-    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-50"], nightly: ["--hours 0.5"] },
+    suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-300"], nightly: ["--hours 0.5"] },
   },
   walks: {
     what: "the bare core of the protocol, with any order of messages, crashes and leaders",
@@ -73,7 +73,7 @@ const SEEDED = {
     what: "the whole member of the etcd server, with features drawn at random",
     folders: ["verify/archive", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../server/search.js")).search,
-    suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-150"], nightly: ["--seeds 1-300", newSeeds(5000)] },
+    suites: { check: ["--seeds 1-30"], ci: ["--seeds 1-300"], nightly: [newSeeds(5000)] },
   },
   client: {
     what: "synod/client against that server",
@@ -124,7 +124,7 @@ const SEEDED = {
     what: "the files and the owners of a volume on that database, against a model",
     folders: ["verify/database", "verify/sim", "verify/volume", "verify/world"],
     load: async () => (await import("../volume/search.js")).search,
-    suites: { check: ["--seeds 1-3"], ci: ["--seeds 1-15"], nightly: [newSeeds(500)] },
+    suites: { check: ["--seeds 1-3"], ci: ["--seeds 1-100"], nightly: [newSeeds(500)] },
   },
   sqlite: {
     what: "named commands and createDatabase against plain SQLite",
@@ -133,10 +133,10 @@ const SEEDED = {
     needsSqlite: true,
     suites: {
       check: ["--seeds 1-10"],
-      ci: ["--seeds 1-20"],
+      ci: ["--seeds 1-160"],
       "ci-node22": ["--seeds 101-110"],
       "ci-better-sqlite3": ["--seeds 131-140"],
-      nightly: ["--seeds 21-160", newSeeds(2000)],
+      nightly: [newSeeds(2000)],
       "nightly-better-sqlite3": [newSeeds(500)],
     },
   },
@@ -154,8 +154,8 @@ const SEEDED = {
     needsSqlite: true,
     suites: {
       check: ["--seeds 1-10"],
-      ci: ["--seeds 1-50"],
-      nightly: ["--seeds 1-100", newSeeds(2000)],
+      ci: ["--seeds 1-100"],
+      nightly: [newSeeds(2000)],
       "nightly-better-sqlite3": [newSeeds(500)],
     },
   },
@@ -166,8 +166,8 @@ const SEEDED = {
     needsSqlite: true,
     suites: {
       check: ["--seeds 1-5"],
-      ci: ["--seeds 1-30"],
-      nightly: ["--seeds 1-60", newSeeds(1000)],
+      ci: ["--seeds 1-60"],
+      nightly: [newSeeds(1000)],
       "nightly-better-sqlite3": [newSeeds(250)],
     },
   },
@@ -176,7 +176,7 @@ const SEEDED = {
     folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../objects/shards/trial-search.js")).search,
     needsSqlite: true,
-    suites: { ci: ["--seeds 1-60"], nightly: [newSeeds(1000)] },
+    suites: { ci: ["--seeds 1-70"], nightly: [newSeeds(1000)] },
   },
   packs: {
     what: "the database of objects against a map",
@@ -196,7 +196,7 @@ const PROGRAMS = {
   "crash-states": {
     what: "recovery from each state that a power failure may leave",
     program: "../crash-states/main.js",
-    suites: { check: ["--states 1000"], ci: ["--states 6000"], nightly: [`--seed ${TONIGHT}`, "--planted"] },
+    suites: { check: ["--states 1000"], ci: ["--states 6000", "--planted"], nightly: [`--seed ${TONIGHT}`] },
   },
   chaos: {
     what: "real processes that are killed on a faulty disk",
@@ -211,22 +211,23 @@ const PROGRAMS = {
     what: "flipped bits in the stores of a running cluster",
     program: "../bitflips/main.js",
     usesRealTime: true,
-    suites: { nightly: ["--flips 1000"] },
+    suites: { nightly: [`--flips 1000 --seed ${TONIGHT}`] },
   },
   fuzz: {
     what: "generated and damaged input for the client and peer ports",
     program: "../fuzz/main.js",
     usesRealTime: true,
-    suites: { nightly: [`--seed ${TONIGHT} --seconds 600`, `--seed ${TONIGHT} --planted`] },
+    suites: { ci: ["--planted --seed 1 --rounds 2000"], nightly: [`--seed ${TONIGHT} --seconds 600`] },
   },
   grid: {
     what: "damage to logs and snapshots in all combinations",
     program: "../grid/main.js",
-    suites: { nightly: [""] },
+    suites: { ci: [""] },
   },
 } satisfies Record<string, Program>;
 
 export type SeededName = keyof typeof SEEDED;
+export type SearchName = SeededName | keyof typeof PROGRAMS;
 
 export const SEARCHES: ReadonlyMap<string, Seeded | Program> = new Map(
   Object.entries({ ...SEEDED, ...PROGRAMS }),
@@ -249,9 +250,9 @@ export function isPartOfSearch(name: SeededName, path: string): boolean {
   return /^verify\/[^/]+$/.test(path) || folders.some((folder) => path.startsWith(`${folder}/`));
 }
 
-/** The arguments of `npm run sim` for each run of a suite. `time` keeps only the searches with that kind of time. */
-export function runsOf(suite: Suite, time?: "real" | "virtual"): string[] {
-  return [...SEARCHES]
-    .filter(([, { usesRealTime }]) => time === undefined || time === (usesRealTime ? "real" : "virtual"))
-    .flatMap(([name, { suites }]) => (suites[suite] ?? []).map((options) => `${name} ${options}`.trim()));
+/** The arguments of `npm run sim` for each run of these searches in a suite. */
+export function runsOf(suite: Suite, names: Iterable<string> = SEARCHES.keys()): string[] {
+  return [...names].flatMap((name) =>
+    (SEARCHES.get(name)?.suites[suite] ?? []).map((options) => `${name} ${options}`.trim()),
+  );
 }

@@ -30,7 +30,7 @@ export const search: Search = {
     "a zone is lost for good",
   ] satisfies Situation[],
   scenarios: TRIAL_SCENARIOS,
-  fullCampaign: 60,
+  fullCampaign: 70,
   run(seed) {
     const cluster = new ShardCluster(new Dice(seed));
     return runIn(cluster, play).finally(() => rm(cluster.workDir, { recursive: true }));

@@ -5,7 +5,7 @@ import { delimiter, join } from "node:path";
 import { test } from "node:test";
 import { TARGET_NAMES } from "../../verify/fuzz/campaign.js";
 import { runsOf } from "../../verify/search/searches.js";
-import { ROOT } from "../support/checkout.js";
+import { ROOT, readText } from "../support/checkout.js";
 import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 
@@ -16,10 +16,10 @@ interface Night {
   readonly stderr: string;
 }
 
-/** npm fails if its arguments are `env.FAILING`. The compilers are there so that nothing has to be installed. */
+/** npm fails if its arguments are `env.FAILING`. The other programs are there so that nothing has to be installed. */
 async function night(parts: readonly string[], env: NodeJS.ProcessEnv = {}): Promise<Night> {
   const bin = scratchFolder();
-  for (const name of ["npm", "cc", "g++", "make", "python3"])
+  for (const name of ["npm", "cc", "curl", "g++", "go", "make", "openssl", "python3"])
     writeFileSync(join(bin, name), '#!/bin/sh\n[ "$*" != "$FAILING" ]\n', { mode: 0o755 });
   const PATH = bin + delimiter + process.env.PATH;
   const { status, stdout, stderr } = await run("bash", [".ci/nightly", ...parts], {
@@ -31,26 +31,34 @@ async function night(parts: readonly string[], env: NodeJS.ProcessEnv = {}): Pro
 }
 
 test("the nightly script runs the given parts, and a failure hides none of the later steps", async () => {
-  const { status, steps } = await night(["quick", "mutants"], { FAILING: "test" });
-  assert.deepEqual([status, steps], [1, ["npm test  FAILED", "npm run mutants"]]);
+  const { status, steps } = await night(["etcd", "mutants"], { FAILING: "run test:etcd" });
+  assert.deepEqual([status, steps], [1, ["npm run test:etcd  FAILED", "npm run mutants"]]);
 });
 
 test("the nightly script runs no part after a failed build", async () => {
-  const { status, steps } = await night(["quick"], { FAILING: "run build" });
+  const { status, steps } = await night(["etcd"], { FAILING: "run build" });
   assert.deepEqual([status, steps], [1, ["npm run build  FAILED"]]);
 });
 
 test("the nightly script refuses an unknown part or a wrong time before it runs anything", async () => {
   for (const [part, MINUTES] of [
-    ["quik", ""],
-    ["quick tools", ""],
+    ["etc", ""],
+    ["etcd sqlite", ""],
     ["campaigns", "0"],
     ["campaigns", "1.5"],
   ] as const) {
     const { status, steps, stderr } = await night([part], { MINUTES });
     assert.deepEqual([status, steps], [2, []]);
-    assert.match(stderr, MINUTES === "" ? /no part qui/ : /MINUTES must be/);
+    assert.match(stderr, MINUTES === "" ? /no part etc/ : /MINUTES must be/);
   }
+});
+
+test("every part of the nightly script can be named, and is in CONTRIBUTING.md", () => {
+  const script = readText(".ci/nightly");
+  const parts = [...script.matchAll(/^part_(\w+)\(\)/gm)].map(([, name]) => name!);
+  assert.deepEqual(/^PARTS=\(([^)]*)\)/m.exec(script)![1]!.match(/\w+/g), parts);
+  const [section] = readText("CONTRIBUTING.md").split("### The nightly script")[1]!.split("\n#");
+  for (const part of parts) assert.ok(section!.includes(`\`${part}\``), part);
 });
 
 /** The names of the searches in these commands, or in these runs of a suite. */

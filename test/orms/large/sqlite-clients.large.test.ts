@@ -11,7 +11,7 @@ import { Example } from "../../support/example.js";
 import { start } from "../../support/process.js";
 import { addOrmPackages, ormPackages } from "../packages.js";
 
-const HERE = "test/orms/nightly";
+const HERE = "test/orms/large";
 const GUIDE = "docs/database/orms.md";
 
 async function projectOf(t: TestContext, program: string): Promise<Example> {
