@@ -1,11 +1,11 @@
 # Installs what the parts of `run` and `nightly` need and the machine lacks: from Debian, from conda-forge and from npm.
 
 # With NODE_EXTRA_CA_CERTS, Node.js 20 parses all root certificates at every start, which takes longer than most of the
-# thousands of commands in the tests. Only npm needs them.
+# thousands of commands in the tests. Only npm and pnpm need them.
 keep_extra_cas_for_npm() {
   [ -f "${NODE_EXTRA_CA_CERTS:-}" ] || return 0
   node -p 'tls.rootCertificates.join("\n")' | cat - "$NODE_EXTRA_CA_CERTS" >"$scratch/cas.pem"
-  export npm_config_cafile=$scratch/cas.pem
+  export npm_config_cafile=$scratch/cas.pem pnpm_config_cafile=$scratch/cas.pem
   unset NODE_EXTRA_CA_CERTS
 }
 

@@ -67,6 +67,7 @@ export const SHIFTS = {
       "npm test -- --quick src/base src/paxos library/wire library/wal server/kv",
       "npm run mutants -- --sample",
       "on_node20 npm test -- --system system/package. system/commonjs.",
+      "on_node20 npm test -- --large system/package.",
       "on_node20 npm run test:platforms",
       "npm run test:playground",
       "npm run test:site",
