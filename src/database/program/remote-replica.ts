@@ -62,6 +62,8 @@ export class RemoteReplica {
   #sentEnvironment = "";
   #closing: Promise<void> | null = null;
   #hasDied = false;
+  /** What has ended the thread, once the event loop has told. A replica without a thread has none. */
+  #threadError: Error | null = null;
   #nextEndCheckAt = Number.NEGATIVE_INFINITY;
   /** This counts the commits whose answer a synchronous call has given up on, unknown to the published state. */
   abandonedCommits = 0;
@@ -156,7 +158,8 @@ export class RemoteReplica {
   closedError(): Closed {
     const { failure } = this.remote;
     const { id } = this.status();
-    if (this.#hasDied) return new Closed(`replica ${id} ${DEATH}`);
+    // A replica that had already stopped by itself keeps that reason.
+    if (this.#hasDied && failure === this.#threadError) return new Closed(`replica ${id} ${DEATH}`);
     return new Closed(`replica ${id} ${failure === null ? "is closed" : `has stopped: ${failure.message}`}`);
   }
 
@@ -198,6 +201,7 @@ export class RemoteReplica {
     const { id } = this.status();
     const text = `replica ${id} has stopped, because its thread has crashed: ${messageOf(error)}`;
     this.#hasDied = true;
+    if (this.#host.hasEnded !== undefined) this.#threadError = error;
     this.remote.onThreadDeath({ text, code: "STOPPED", members: [id], error });
   }
 }
