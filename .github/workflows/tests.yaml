@@ -30,7 +30,7 @@ jobs:
         with:
           fetch-depth: 0 # the tests of upgrades build earlier releases
       - uses: ./.github/actions/prepare
-      - run: .ci/run --only ${{ matrix.part }}
+      - run: .ci/run --no-core ${{ matrix.part }}
 
   # The suites need Linux, so these run the tests of the portable parts, and use the library and the server for real.
   others:

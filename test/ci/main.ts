@@ -10,12 +10,12 @@ import { helpIfAsked } from "../support/help.js";
 import { SHIFTS } from "./parts.js";
 import { partsFor, planFor } from "./plan.js";
 
-const USAGE = `.ci/run [--only] [SHIFT... | core | all]
+const USAGE = `.ci/run [--no-core] [SHIFT... | core | all]
 
 Runs the core, and the shift that the commit decides, or the given ones: ${Object.keys(SHIFTS).join(", ")}
 
 Options:
-  --only    leave out the core`;
+  --no-core  leave out the core`;
 
 function headCommit(): string {
   const { status, stdout } = spawnSync("git", ["rev-parse", "HEAD"], { cwd: ROOT, encoding: "utf8" });
@@ -28,10 +28,10 @@ function readParts(args: string[]): string[] {
   try {
     const { values, positionals } = parseArgs({
       args,
-      options: { only: { type: "boolean", default: false } },
+      options: { "no-core": { type: "boolean", default: false } },
       allowPositionals: true,
     });
-    return partsFor(positionals, values.only, headCommit);
+    return partsFor(positionals, values["no-core"], headCommit);
   } catch (error) {
     console.error(`Error: ${messageOf(error)}\nUsage: ${USAGE}`);
     process.exit(2);

@@ -54,7 +54,7 @@ test("every scenario file is in a folder that a test of the core reads", () => {
 });
 
 test("every search runs in one part of CI, or else at night", () => {
-  const runs = STEPS.flatMap((step) => /^npm run sim -- (.*?)(?: --workers 1)?$/.exec(step)?.[1] ?? []);
+  const runs = STEPS.flatMap((step) => /^npm run sim -- (.*)/.exec(step)?.[1] ?? []);
   assert.deepEqual(runs.sort(), runsOf("ci").sort());
   const neverRun = [...SEARCHES].filter(([, { suites }]) => !suites.ci && !suites.nightly);
   assert.deepEqual(
@@ -133,8 +133,9 @@ test("the commit decides the shift, and each shift gets its share of commits", (
     );
 });
 
-test("names choose the shifts, and the core runs unless --only leaves it out", () => {
-  const parts = (names: string[], isOnly = false) => partsFor(names, isOnly, () => assert.fail("no commit"));
+test("names choose the shifts, and the core runs unless --no-core leaves it out", () => {
+  const parts = (names: string[], skipsCore = false) =>
+    partsFor(names, skipsCore, () => assert.fail("no commit"));
   assert.deepEqual(parts(["volume"]), ["core", "volume"]);
   assert.deepEqual(parts(["volume", "core", "volume"]), ["core", "volume"]);
   assert.deepEqual(parts(["core"]), ["core"]);
@@ -142,5 +143,5 @@ test("names choose the shifts, and the core runs unless --only leaves it out", (
   assert.deepEqual(parts(["all"]), [...PARTS.keys()]);
   assert.deepEqual(parts(["all"], true), Object.keys(SHIFTS));
   assert.throws(() => parts(["volum"]), /there is no shift volum/);
-  assert.throws(() => parts([], true), /--only needs/);
+  assert.throws(() => parts([], true), /--no-core needs/);
 });

@@ -27,13 +27,13 @@ export function shiftOfCommit(hash: string): string {
 }
 
 /** The parts that `.ci/run` runs for these arguments. Throws an `Error` if they are invalid. */
-export function partsFor(names: readonly string[], isOnly: boolean, commit: () => string): string[] {
+export function partsFor(names: readonly string[], skipsCore: boolean, commit: () => string): string[] {
   const unknown = names.find((name) => name !== "all" && !PARTS.has(name));
   if (unknown !== undefined) throw new Error(`there is no shift ${unknown}`);
-  if (isOnly && names.length === 0) throw new Error("--only needs the name of a shift");
+  if (skipsCore && names.length === 0) throw new Error("--no-core needs the name of a shift");
   const named = names.flatMap((name) => (name === "all" ? SHIFT_NAMES : name));
   const chosen = named.length === 0 ? [shiftOfCommit(commit())] : named;
-  return [...new Set(isOnly ? chosen : ["core", ...chosen])];
+  return [...new Set(skipsCore ? chosen : ["core", ...chosen])];
 }
 
 /** The sources of all tests that `npm test` does not run. */
@@ -71,8 +71,7 @@ export function planFor(names: readonly string[]): Plan {
       foreground.push(`tests ${name}-${suite}`);
     }
     foreground.push(...searchSteps(part, "real"));
-    // Each gets one core, because every further worker would spend its first half minute on compiling the same code.
-    background.push(...searchSteps(part, "virtual").map((step) => `${step} --workers 1`));
+    background.push(...searchSteps(part, "virtual"));
   }
   return { needs: [...needs], foreground, background, tests };
 }
