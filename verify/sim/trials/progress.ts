@@ -233,7 +233,9 @@ async function isQuiet(core: HealedCore, mayWitnessFetch = true): Promise<boolea
   // A heartbeat every 50 ms and its answer, by a clock that is fast by a fifth, and a few watermarks.
   // A member that has started for the first time since the healing gets them, too.
   const running = [...world.hosts.values()].filter(({ isUp, isLost }) => isUp && !isLost);
-  const most = 50 * (running.length - 1) + 20;
+  // Replicas tell each other their histories now and then (G12), which may all fall into this second.
+  const histories = Math.min(kinds.get("history") ?? 0, running.length * (running.length - 1));
+  const most = 50 * (running.length - 1) + 20 + histories;
   if (all <= most || isAsked || core.isOver) return !core.isOver;
   if (hasWitnessFetched && mayWitnessFetch) return isQuiet(core, false);
   core.fail(`${all} messages in an idle second: ${JSON.stringify([...kinds])}`);
