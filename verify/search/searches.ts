@@ -217,7 +217,10 @@ const PROGRAMS = {
     what: "generated and damaged input for the client and peer ports",
     program: "../fuzz/main.js",
     usesRealTime: true,
-    suites: { ci: ["--planted --seed 1 --rounds 2000"], nightly: [`--seed ${TONIGHT} --seconds 600`, `--planted --seed ${TONIGHT}`] },
+    suites: {
+      ci: ["--planted --seed 1 --rounds 2000"],
+      nightly: [`--seed ${TONIGHT} --seconds 600`, `--planted --seed ${TONIGHT}`],
+    },
   },
   grid: {
     what: "damage to logs and snapshots in all combinations",
