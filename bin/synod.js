@@ -2,6 +2,9 @@
 // The program `synod`; `npm run build` bundles it from `dist/src/cli`.
 import { existsSync } from "node:fs";
 
+// Without a listener, this signal opens a debugger that any local user can reach. Operators send it to reopen logs.
+process.on("SIGUSR1", () => {});
+
 const main = new URL("../dist/program/main.js", import.meta.url);
 if (existsSync(main)) {
   await import(main.href);

@@ -7,7 +7,8 @@ import { logOutput } from "./log-output.js";
 
 const GRACE_MS = 5000;
 /** Its input ends with the process that it watches, so it cannot kill a later one with the same id. */
-const WATCHDOG = `process.stdin.on("close", () => process.kill(process.pid, "SIGKILL")).resume();
+const WATCHDOG = `process.on("SIGUSR1", () => {});
+process.stdin.on("close", () => process.kill(process.pid, "SIGKILL")).resume();
 setTimeout(() => process.kill(Number(process.argv[1]), "SIGKILL"), ${GRACE_MS});`;
 
 /** Rejects without Linux or ffi-rs. Then an exit that hangs is ended by a kill, which loses the exit status. */

@@ -31,6 +31,8 @@ export type Outcome<Answer> =
 
 /** The main function of a reader. The process is killed as soon as `read` has settled. */
 export async function answerWith<Answer>(read: () => Promise<Answer>): Promise<void> {
+  // Sent to all processes of a service, it would open a debugger.
+  process.on("SIGUSR1", () => {});
   const outcome = await read().then<Outcome<Answer>, Outcome<Answer>>(
     (answer) => ({ answer }),
     (error: unknown) => {

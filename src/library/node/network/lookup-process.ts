@@ -18,9 +18,13 @@ const LIFE_MS = 60_000;
 const THREADS = 64;
 const READY = "ready";
 
-/** Not a file, because programs bundle this library. It ends by a signal, because `exit` would wait for lookups. */
+/**
+ * Not a file, because programs bundle this library. It ends by a signal, because `exit` would wait for lookups.
+ * SIGUSR1 to all processes of a service would open a debugger.
+ */
 const PROGRAM = `
 process.title = "synod-name-lookups";
+process.on("SIGUSR1", () => {});
 const end = () => process.kill(process.pid, "SIGKILL");
 process.on("disconnect", end).on("error", end);
 process.on("message", ({ id, name, hints }) => {
