@@ -154,7 +154,10 @@ need_volume_programs() {
   need_postgresql
   unless_found cargo cargo
   unless_found git git
+  unless_found nginx nginx-light
+  unless_found rabbitmq-server rabbitmq-server
   unless_found redis-server redis-server
+  /usr/bin/python3 -c 'import pika' 2>/dev/null || from_debian python3-pika
 }
 
 need_wine() {

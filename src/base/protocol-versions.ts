@@ -46,6 +46,8 @@ export const SINCE = {
   safeDeploys: 8,
   /** A request for a read carries the promise of its origin (R8). */
   readsWithPromise: 8,
+  /** The tables of a volume have format 2. */
+  volumeFormat2: 11,
 } as const;
 
 /** The first release with each version. */

@@ -150,6 +150,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "The mount has nosuid": [WITH_USER],
   "The command inherits no": [WITH_USER, inFile("src/cli/run/launch")("the command gets no keys")],
   "Without --user": ADVICE,
+  "A supervisor that is root": [inFile("test/volume/surroundings.system")("M12: only the command")],
   "snapshot extract writes nothing": [inFile("test/volume/files.system")("extract writes nothing")],
   "All packages": [packed("adds no other package"), here("only native packages")],
   "To check a release": ADVICE,

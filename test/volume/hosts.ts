@@ -1,7 +1,7 @@
-// Three supervisors, each in a network namespace of its own, on a switch that only this process's namespace is also on.
+// Three supervisors, each with a network and a host name of its own, on a switch that only this process is also on.
 // The namespaces and their links vanish with the processes that hold them. It needs root, FUSE and iproute2.
 import { execFileSync } from "node:child_process";
-import { chmodSync } from "node:fs";
+import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { PROGRAM } from "../support/checkout.js";
 import { freePorts } from "../support/free-port.js";
@@ -11,8 +11,11 @@ import { until } from "../support/until.js";
 import { synod } from "./lone.js";
 
 export const HOSTS = [1, 2, 3] as const;
+/** Stands for this process where a host is asked for. */
+export const CLIENT = 4;
 /** Each host has these ports to itself. */
 export const Port = { peer: 2380, relay: 2381, admin: 9100, forwarded: 8080, command: 3000 } as const;
+const NAMESPACES = ["--net", "--mount", "--uts"];
 const ENV = { SYNOD_PEER_SECRET: "s".repeat(32), SYNOD_ADMIN_TOKEN: "a".repeat(32) };
 
 export interface Deployment {
@@ -31,6 +34,8 @@ export class Hosts {
   readonly #holders: Running[] = [];
   #network = 0;
   deployment: Deployment;
+  /** The release of Synod that `start` runs. */
+  program = PROGRAM;
 
   constructor(deployment: Deployment) {
     this.deployment = deployment;
@@ -49,21 +54,38 @@ export class Hosts {
     for (let i = 0; i <= HOSTS.length; i += 1) {
       // It ends with its input, and so with this process.
       this.#holders.push(
-        start("unshare", ["--net", "--mount", "sh", "-c", "echo ready; exec cat"], { input: "" }),
+        start(
+          "unshare",
+          [...NAMESPACES, "sh", "-c", `echo machine${i} >/proc/sys/kernel/hostname; echo ready; exec cat`],
+          { input: "" },
+        ),
       );
       await this.#holders[i]!.line("ready");
     }
     const own = `synod${this.#network}`;
     this.ip(0, "link add switch up type bridge");
-    for (const host of [...HOSTS, 4]) {
-      const [name, pid] = host === 4 ? [own, process.pid] : ["eth0", this.#holders[host]!.pid];
+    for (const host of [...HOSTS, CLIENT]) {
+      const [name, pid] = host === CLIENT ? [own, process.pid] : ["eth0", this.#holders[host]!.pid];
       this.ip(0, `link add port${host} up master switch type veth peer name ${name} netns ${pid}`);
       this.ip(host, `address add ${this.address(host)}/29 dev ${name}`, `link set ${name} up`);
     }
-    for (const host of HOSTS) this.ip(host, "link set lo up");
+    const names = join(this.folder, "hosts");
+    writeFileSync(
+      names,
+      ["127.0.0.1 localhost\n", ...HOSTS.map((host) => `${this.address(host)} machine${host}\n`)].join(""),
+    );
+    for (const host of HOSTS) {
+      this.ip(host, "link set lo up");
+      execFileSync("nsenter", this.on(host, "mount", "--bind", names, "/etc/hosts"));
+    }
   }
 
-  /** Host 0 is the switch, and 4 is this process. */
+  /** Gives this process the address of a further host, which is 5 or 6. */
+  addClientAddress(host: number): void {
+    this.ip(CLIENT, `address add ${this.address(host)}/29 dev synod${this.#network}`);
+  }
+
+  /** Host 0 is the switch. */
   ip(host: number, ...commands: string[]): void {
     const pid = this.#holders[host]?.pid ?? process.pid;
     execFileSync("nsenter", ["--net", "--target", String(pid), "ip", "-batch", "-"], {
@@ -73,7 +95,7 @@ export class Hosts {
 
   /** The arguments of `nsenter` that run a program on a host. */
   on(host: number, ...words: string[]): string[] {
-    return ["--net", "--mount", "--target", String(this.#holders[host]!.pid), ...words];
+    return [...NAMESPACES, "--target", String(this.#holders[host]!.pid), ...words];
   }
 
   dataDir(host: number): string {
@@ -94,7 +116,7 @@ export class Hosts {
       ...["--listen-admin-urls", `http://0.0.0.0:${Port.admin}`, ...flags, ...moreFlags],
       ...["--", "bash", "-euc", `cd "$0"; ${script}`, this.volume],
     ];
-    const running = start("nsenter", this.on(host, process.execPath, PROGRAM, ...args), {
+    const running = start("nsenter", this.on(host, process.execPath, this.program, ...args), {
       env: { ...ENV, HOST: String(host) },
     });
     this.#supervisors.set(host, running);
@@ -142,6 +164,11 @@ export class Hosts {
         if ((await this.get(host, "/metrics"))?.includes("\nsynod_volume_command_running 1")) return host;
       return null;
     });
+  }
+
+  /** It is repeated, because it is refused while that supervisor is still catching up. */
+  async switchOver(host: number): Promise<void> {
+    await this.until(async () => (await this.admin(host, "switchover", `h${host}`)).status === 0);
   }
 
   /** Waits until all three are ready, and any one may fail. */

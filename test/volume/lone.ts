@@ -6,6 +6,8 @@ import { PROGRAM } from "../support/checkout.js";
 import { type Running, run, type StartOptions, startSynod } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 
+export const NOBODY = 65534;
+
 export function isMounted(path: string): boolean {
   return readFileSync("/proc/self/mounts", "utf8").includes(` ${path} `);
 }

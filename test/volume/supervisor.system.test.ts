@@ -9,9 +9,7 @@ import { PROGRAM, ROOT } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { allGone, processesWith, run } from "../support/process.js";
 import { until } from "../support/until.js";
-import { isMounted, LoneVolume, synod } from "./lone.js";
-
-const NOBODY = 65534;
+import { isMounted, LoneVolume, NOBODY, synod } from "./lone.js";
 
 /** A script that leaves an orphan in a session of its own. The volume's path marks both. */
 const WITH_ORPHAN = `(setsid bash -c 'sleep 600; :' "$0/orphan" &); echo "keeper $PPID"`;
@@ -64,7 +62,7 @@ test("on SIGTERM the command can write its last changes, and one that ignores th
   const script = "trap 'echo last >file' TERM; echo running; while :; do sleep 0.05; done";
   const running = volume.start(script, ["--shutdown-timeout", "3s"]);
   await running.line("running");
-  assert.equal(await running.stop("SIGTERM"), 0, running.output);
+  assert.equal(await running.stop("SIGTERM"), 137, running.output);
   assert.equal(await volume.shell("cat file"), "last\n");
 });
 

@@ -1,5 +1,5 @@
-// Runs a program that knows nothing of Synod through a kill, a pause and a partition of its owner, while a client on
-// each forwarded port writes. Afterwards it must have all that it has confirmed.
+// Runs a program that knows nothing of Synod through a kill, a pause and a partition of its owner, or through another
+// scenario, while a client on each forwarded port writes. Afterwards it must have all that it has confirmed.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Deployment, HOSTS, type Hosts, withHosts } from "./hosts.js";
@@ -27,40 +27,51 @@ const FAULTS: Readonly<Record<string, (hosts: Hosts, owner: number) => Promise<(
   partition: async (hosts, owner) => hosts.isolate(owner),
 };
 
+/** Starts the supervisors, and does things to them. It can wait for writes through any host, or a certain one. */
+type Scenario = (hosts: Hosts, untilMoreAreConfirmed: (through?: number) => Promise<void>) => Promise<void>;
+
 export function survivesItsOwners(program: Program): Promise<void> {
+  return keepsConfirmedWrites(program, async (hosts, untilMoreAreConfirmed) => {
+    for (const host of HOSTS) hosts.start(host);
+    for (const inflict of Object.values(FAULTS)) {
+      await hosts.untilSound();
+      await untilMoreAreConfirmed();
+      const owner = await hosts.owner();
+      const mend = await inflict(hosts, owner);
+      await hosts.owner(HOSTS.filter((host) => host !== owner));
+      await untilMoreAreConfirmed();
+      mend();
+    }
+    await hosts.untilSound();
+  });
+}
+
+export function keepsConfirmedWrites(program: Program, scenario: Scenario): Promise<void> {
   return withHosts(program, async (hosts) => {
-    const confirmed: number[] = [];
+    const confirmed: { readonly id: number; readonly host: number }[] = [];
     let lastId = 0;
     let isOver = false;
-    const untilMoreAreConfirmed = async (): Promise<void> => {
-      const before = confirmed.length;
-      await hosts.until(() => confirmed.length >= before + WRITES_BETWEEN_FAULTS);
+    const untilMoreAreConfirmed = async (through?: number): Promise<void> => {
+      const count = (): number =>
+        confirmed.filter(({ host }) => through === undefined || host === through).length;
+      const before = count();
+      await hosts.until(() => count() >= before + WRITES_BETWEEN_FAULTS);
     };
-    for (const host of HOSTS) hosts.start(host);
     const writers = HOSTS.map(async (host) => {
       for (; !isOver; await sleep(30)) {
         const id = ++lastId;
-        if (await program.write(hosts.address(host), id)) confirmed.push(id);
+        if (await program.write(hosts.address(host), id)) confirmed.push({ id, host });
       }
     });
     try {
-      for (const inflict of Object.values(FAULTS)) {
-        await hosts.untilSound();
-        await untilMoreAreConfirmed();
-        const owner = await hosts.owner();
-        const mend = await inflict(hosts, owner);
-        await hosts.owner(HOSTS.filter((host) => host !== owner));
-        await untilMoreAreConfirmed();
-        mend();
-      }
-      await hosts.untilSound();
+      await scenario(hosts, untilMoreAreConfirmed);
     } finally {
       isOver = true;
       await Promise.all(writers);
     }
     const kept = new Set(await program.read(hosts.address(await hosts.owner())));
     assert.deepEqual(
-      confirmed.filter((id) => !kept.has(id)),
+      confirmed.filter(({ id }) => !kept.has(id)),
       [],
       hosts.logs,
     );

@@ -13,6 +13,8 @@ export const search: Search = {
     supervisors: { isSupervised: true },
     "lost-commits": { isSupervised: false, fault: "loseCommit" },
     "stuck-owners": { isSupervised: true, aimsAtOwner: true, ownerFault: ["stall", "cut", "killTwice"] },
+    containers: { isSupervised: true, hasCleanup: true, aimsAtOwner: true, ownerFault: ["stall", "cut"] },
+    upgrades: { isSupervised: true, isUpgraded: true },
     "bad-link": { isSupervised: true, lastTrial: "badLink", failoverTimeoutMs: 5000 },
     switchover: { isSupervised: true, lastTrial: "switchover" },
     "stop-all": { isSupervised: true, lastTrial: "stopAll" },

@@ -14,6 +14,7 @@ const KILL_MS = 100;
 /** It rests after so many, because a run may take minutes. */
 const MAX_ACTIONS = 60;
 const KILLED = 137;
+const PID = 4711;
 
 /** What all machines' commands have in common. */
 export interface Commands {
@@ -33,6 +34,8 @@ export class SimulatedWorkplace implements Workplace {
   readonly #clock: DriftingClock;
   /** The connections of clients, each with how many pieces the command has sent, and how many have arrived. */
   readonly #clients: readonly { readonly gate: Gate; sent: number; arrived: number }[];
+  /** Unless it is 0, the command only asks an engine, and the application runs on until a cleanup has ended it. */
+  readonly #cleanupTimeoutMs: number;
   readonly host: Host;
   readonly program: Program;
   /** On the supervisor's clock. */
@@ -40,6 +43,8 @@ export class SimulatedWorkplace implements Workplace {
   #endCommand: ((status: number) => void) | null = null;
   /** Settles when the command has no call open. */
   #acting: Promise<unknown> = Promise.resolve();
+  /** Settles when the last command and its cleanup have ended. */
+  #exited: Promise<unknown> = Promise.resolve();
   #isEnded = false;
   isReleased = false;
 
@@ -50,7 +55,9 @@ export class SimulatedWorkplace implements Workplace {
     clock: DriftingClock,
     term: Term,
     program: Program,
+    cleanupTimeoutMs: number,
   ) {
+    this.#cleanupTimeoutMs = cleanupTimeoutMs;
     this.#stage = stage;
     this.#commands = commands;
     this.#term = term;
@@ -90,15 +97,21 @@ export class SimulatedWorkplace implements Workplace {
     const exited = new Promise<number>((resolve) => {
       this.#endCommand = (status) => {
         isRunning = false;
-        commands.running = null;
         this.#endCommand = null;
-        resolve(status);
+        const onCleaned = (): void => {
+          commands.running = null;
+          resolve(status);
+        };
+        if (this.#cleanupTimeoutMs === 0) return onCleaned();
+        if (status === KILLED) this.#stage.reach("an application outlives its command until the cleanup");
+        world.time.after(dice.pick([10, this.#cleanupTimeoutMs]) / this.#clock.rate, onCleaned);
       };
     });
+    this.#exited = exited;
     const end = (status: number): void => void (isRunning && this.#endCommand!(status));
     this.#work(() => isRunning).catch((error: Error) => isRunning && !this.#isOver && world.fail(error));
     if (commands.isBroken) world.time.after(5, () => end(1));
-    onStart();
+    onStart(PID);
     if (!commands.isBroken) onListening();
     const ignoresSignal = dice.chance(0.3);
     return {
@@ -117,7 +130,13 @@ export class SimulatedWorkplace implements Workplace {
     if (this.#isEnded) this.#stage.world.fail(new Error("unmountsOnce: a mount is ended twice"));
     this.#isEnded = true;
     await this.#killSoon();
+    await this.#exited;
     await this.host.inThread(null);
+  }
+
+  /** False as soon as the command has ended, even if its cleanup has not. */
+  get isCommandRunning(): boolean {
+    return this.#endCommand !== null;
   }
 
   get #isOver(): boolean {

@@ -27,6 +27,9 @@ export const VOLUME_SITUATIONS = [
   "the last answers pass the gate after a release",
   "a backup of a busy volume is restored on new machines",
   "all are stopped at once",
+  "an application outlives its command until the cleanup",
+  "the command has the host name of another machine",
+  "a volume gets the newest format after an upgrade",
 ] as const;
 
 export type Reach = (situation: (typeof VOLUME_SITUATIONS)[number]) => void;

@@ -22,6 +22,7 @@ export class Stage {
   readonly reach: Reach = (situation) => void this.reached.add(situation);
   readonly dice: Dice;
   readonly isSupervised: boolean;
+  readonly isRestored: boolean;
   readonly world: DatabaseCluster;
   readonly faults: Faults;
   readonly sizes: VolumeSizes;
@@ -36,6 +37,7 @@ export class Stage {
     const dice = streamOf(seed, `workload${suffix}`);
     this.dice = dice;
     this.isSupervised = backup !== undefined || dice.decide("isSupervised", 0.6);
+    this.isRestored = backup !== undefined;
     this.sizes = {
       batchBytes: dice.pick([2000, 10_000, 50_000]),
       cachedBytes: dice.pick([0, 10_000, 100_000]),

@@ -3,15 +3,17 @@
 // whose command fails at once (M8).
 import assert from "node:assert/strict";
 import { concatBytes } from "../../src/base/bytes.js";
+import { SINCE } from "../../src/base/protocol-versions.js";
 import { withBackupStream } from "../../src/library/node/rewind/backup-stream.js";
 import { nullIfBusy } from "../../src/library/replica/calls/errors.js";
 import { answer } from "../../src/volume/fuse/answers.js";
 import { LeaseExpired } from "../../src/volume/ownership/lease.js";
 import { Peers } from "../../src/volume/ownership/peers.js";
-import type { OwnerEvent, SupervisorPorts } from "../../src/volume/ownership/ports.js";
+import type { OwnerEvent, SupervisorPorts, Surroundings } from "../../src/volume/ownership/ports.js";
 import { Supervisor } from "../../src/volume/ownership/supervisor.js";
 import { SwitchoverFailed, switchOver } from "../../src/volume/ownership/switchover.js";
 import { FAILURES_PER_TURN, QUICK_MS } from "../../src/volume/ownership/term.js";
+import { NEWEST_FORMAT } from "../../src/volume/store/schema.js";
 import { EpochLost } from "../../src/volume/store/tenure.js";
 import { untilMended } from "../database/machine-checks.js";
 import { injects, trace } from "../search/current-run.js";
@@ -27,6 +29,7 @@ const FAULTS = 5;
 const SHORT_TIMEOUT_MS = 1500;
 const USUAL_TIMEOUT_MS = 5000;
 const SHUTDOWN_TIMEOUT_MS = 500;
+const CLEANUP_TIMEOUT_MS = 1500;
 /** After the owner's death, with an election. */
 const FAILOVER_MS = 8000;
 /** Beside the time that the command has for ending. */
@@ -45,10 +48,15 @@ export class SupervisedRun {
   #mayFailMounts = false;
   /** The latest epoch whose owner has begun to mount. */
   #mountedEpoch = 0;
+  /** It is 0 unless the application runs in a container. */
+  readonly #cleanupTimeoutMs: number;
+  /** The one that the volume has recorded, once a command has got it from there. */
+  #hostname: string | null = null;
   backup: Backup | null = null;
 
   constructor(stage: Stage) {
     this.#stage = stage;
+    this.#cleanupTimeoutMs = stage.dice.decide("hasCleanup", 0.3) ? CLEANUP_TIMEOUT_MS : 0;
     stage.onLaunch = (host) => {
       const { process, replica } = host.life;
       const onFailure = (error: Error): void => {
@@ -89,7 +97,36 @@ export class SupervisedRun {
       stopAll: () => this.#stopsTogether(),
     };
     await this.#untilRunning(20_000, "starts: the command does not keep running");
+    this.#checkFormat();
     await trials[dice.choose("lastTrial", ["badLink", "death", "release", "switchover", "stopAll"])]();
+  }
+
+  /** V7: the standbys show the format that they have read last. */
+  #checkFormat(): void {
+    const { world, hosts, reach } = this.#stage;
+    const formats = world.holders.map((id) => this.#supervisors.get(hosts.get(id)!)?.tenure?.format);
+    const isUpgraded = formats.includes(NEWEST_FORMAT);
+    if (world.ids.some((id) => this.#isOld(id)))
+      assert.ok(!isUpgraded, "waitsForAll: the volume has a format that a member cannot read");
+    else if (isUpgraded && this.#hasHadOldRelease) reach("a volume gets the newest format after an upgrade");
+  }
+
+  get #hasHadOldRelease(): boolean {
+    return this.#stage.world.site.settings.versions[0] < SINCE.volumeFormat2;
+  }
+
+  #isOld(machine: number): boolean {
+    return this.#stage.world.machine(machine).version < SINCE.volumeFormat2;
+  }
+
+  /** M11. The first owner uses its own name even if the volume cannot record that yet. */
+  #checkHostname({ hostname }: Surroundings, own: string, epoch: number): void {
+    const { world, reach, isRestored } = this.#stage;
+    if (epoch === 1 && this.#hasHadOldRelease) return;
+    this.#hostname ??= hostname;
+    if (hostname !== this.#hostname || (hostname === null && !this.#hasHadOldRelease && !isRestored))
+      world.fail(new Error(`oneHostname: the command gets ${hostname}, and has had ${this.#hostname}`));
+    if (hostname !== null && hostname !== own) reach("the command has the host name of another machine");
   }
 
   /** The backup names an owner that has not released, and whose member may now be another machine, or none. */
@@ -177,7 +214,10 @@ export class SupervisedRun {
     const since = world.time.now();
     assert.ok(await this.#switchOver(dice.pick(world.ids), to), "switchesOver: it fails on a calm cluster");
     const ms = world.time.now() - since;
-    assert.ok(ms < SHUTDOWN_TIMEOUT_MS + SWITCHOVER_MS, `switchesOver: it takes ${ms} ms`);
+    assert.ok(
+      ms < SHUTDOWN_TIMEOUT_MS + this.#cleanupTimeoutMs + SWITCHOVER_MS,
+      `switchesOver: it takes ${ms} ms`,
+    );
     assert.equal(this.#commands.running?.host.life.id, to, "switchesOver: the command runs elsewhere");
     for (let waitedMs = 0; world.leader !== to; waitedMs += 100) {
       assert.ok(waitedMs < 8000, "leadsToo: the leadership does not follow the owner");
@@ -189,7 +229,7 @@ export class SupervisedRun {
   async #untilRunning(maxMs: number, otherwise: string): Promise<SimulatedWorkplace> {
     const { world } = this.#stage;
     const deadline = world.time.now() + maxMs;
-    while (this.#commands.running === null) {
+    while (this.#commands.running?.isCommandRunning !== true) {
       assert.ok(world.time.now() < deadline, otherwise);
       await world.sleep(50);
     }
@@ -291,7 +331,7 @@ export class SupervisedRun {
     world.crash(running!.host.life.id);
     await world.sleep(200);
     await this.#untilRunning(
-      FAILOVER_MS + 2000,
+      FAILOVER_MS + this.#cleanupTimeoutMs + 2000,
       "failsOver: no command runs ten seconds after the owner's death",
     );
     reach("a dead owner is replaced in time");
@@ -304,7 +344,7 @@ export class SupervisedRun {
     commands.starts.length = 0;
     commands.isBroken = true;
     commands.running!.crash();
-    await world.sleep(10_000);
+    await world.sleep(10_000 + FAILURES_PER_TURN * this.#cleanupTimeoutMs);
     const machines = commands.starts.map(({ machine }) => machine);
     assert.notEqual(
       machines[FAILURES_PER_TURN] ?? machines[0],
@@ -331,10 +371,13 @@ export class SupervisedRun {
     let epoch = 0;
     let workplace: SimulatedWorkplace | null = null;
     this.#runs += 1;
+    const hostname = `machine-${host.life.id}`;
     const ports: SupervisorPorts = {
       settings: {
         failoverTimeoutMs,
         shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
+        cleanupTimeoutMs: this.#cleanupTimeoutMs,
+        hostname,
         isLone: false,
         relayPort: 0,
         rootOwner: { uid: 0, gid: 0 },
@@ -345,13 +388,14 @@ export class SupervisedRun {
       peers: new Peers(host.database),
       runId: `run ${this.#runs}`,
       disk: () => ({ totalBytes: ROOMY_BYTES, freeBytes: ROOMY_BYTES }),
-      open: async (files) => {
+      open: async (files, recorded) => {
         const term = supervisor.term!;
         if (this.#mayFailMounts && dice.chance(0.2)) throw CANNOT_MOUNT;
         const kernel = new Kernel((request) => host.thread.call(() => answer(files, request)));
         this.#mountedEpoch = Math.max(this.#mountedEpoch, epoch);
         const found = await describeMount(kernel);
         if (this.#mountedEpoch > epoch) throw new Error("a later owner has mounted meanwhile");
+        this.#checkHostname(recorded, hostname, epoch);
         workplace = new SimulatedWorkplace(
           this.#stage,
           this.#commands,
@@ -359,6 +403,7 @@ export class SupervisedRun {
           clock,
           term,
           this.#successorOn(kernel, found),
+          this.#cleanupTimeoutMs,
         );
         return workplace;
       },

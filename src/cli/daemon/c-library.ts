@@ -13,6 +13,10 @@ export interface CallC {
   addressOf(buffer: Buffer): bigint;
 }
 
+export function cString(text: string): Buffer {
+  return Buffer.from(`${text}\0`);
+}
+
 /** Numbers are passed as `int`, and bigints as `size_t`. Rejects without Linux or the optional package ffi-rs. */
 export async function openCLibrary(): Promise<CallC> {
   if (process.platform !== "linux") throw new Error("this works only on Linux");

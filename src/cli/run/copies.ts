@@ -1,5 +1,6 @@
 // `synod volume import`, and `synod snapshot extract` for the backup of a volume. Neither mounts anything.
 import { existsSync, mkdirSync, readdirSync, realpathSync, renameSync, rmSync, statSync } from "node:fs";
+import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { formatSize } from "../../base/byte-size.js";
 import { untilCanceled } from "../../base/cancel.js";
@@ -56,7 +57,7 @@ export async function importVolume(directory: string, dataDir: string): Promise<
       const giveUp = (cause: unknown): void => over.abort(cause);
       const ports = { connection, clock, signal, giveUp, sizes: VOLUME_SIZES, disk: diskOf(dataDir, clock) };
       isOwn = true;
-      return untilCanceled(importFiles(ports, source), signal).finally(() => over.abort());
+      return untilCanceled(importFiles(ports, source, hostname()), signal).finally(() => over.abort());
     }),
   ).catch((error: unknown) => {
     // Unless another process had the directory first, the next attempt is to find it as it was.

@@ -1,5 +1,5 @@
 // Finds and kills all that a command has started, even what has left its session, as the children of PostgreSQL do.
-// This process becomes the parent of their orphans, so none gets out of sight.
+// The keeper becomes the parent of their orphans, so none gets out of sight, and none is mistaken for another's (M14).
 import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf } from "../../volume/store/connection.js";
@@ -23,8 +23,8 @@ interface Process {
 function processOf(pid: number): Process | null {
   const status = orNullIfOutOfReach(() => readFileSync(`/proc/${pid}/status`, "latin1"));
   if (status === null) return null;
-  const field = (name: string): string | undefined =>
-    new RegExp(`^${name}:\\s*(\\S+)`, "m").exec(status)?.[1];
+  // The first line has the name that the process has chosen, in which only a newline is escaped.
+  const field = (name: string): string | undefined => new RegExp(`\\n${name}:\\s*(\\S+)`).exec(status)?.[1];
   return {
     pid,
     parent: Number(field("PPid")),
@@ -42,42 +42,86 @@ function orNullIfOutOfReach<T>(call: () => T): T | null {
   }
 }
 
-/** The children of this process that are in other sessions, and all theirs. Its own helpers stay in its session. */
+/** Says at which processes a tree begins. */
+export type Roots = (process: Process) => boolean;
+
+/** Those processes, and all their descendants. */
+function treesOf(isRoot: Roots): Process[] {
+  const all = readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) && processOf(Number(name))) || []);
+  const found = new Set(all.filter(isRoot));
+  for (const { pid } of found) for (const other of all) if (other.parent === pid) found.add(other);
+  return [...found];
+}
+
+export function isAlive(pid: number): boolean {
+  return processOf(pid)?.isZombie === false;
+}
+
+export function adoptOrphans(call: CallC): void {
+  call("prctl", PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n);
+}
+
+/** A keeper leads a session. Its own helpers stay in that, and no process of the command can join it. */
+export function commandOf(keeper: number): Roots {
+  return ({ parent, session }) => parent === keeper && session !== keeper;
+}
+
+/**
+ * The children that this process gets from now on, apart from those in a session that it or a descendant has now. So it
+ * leaves out what a start script has started before it replaced itself with this program.
+ */
+export function laterChildren(): Roots {
+  const sessions = new Set(treesOf(({ pid }) => pid === process.pid).map(({ session }) => session));
+  return ({ parent, session }) => parent === process.pid && !sessions.has(session);
+}
+
+/** When it returns, none of them can begin another system call. */
+export function killTrees(isRoot: Roots): void {
+  const killed = new Set<number>();
+  for (
+    let found = treesOf(isRoot);
+    found.length > 0;
+    found = treesOf(isRoot).filter(({ pid }) => !killed.has(pid))
+  ) {
+    for (const { pid } of found) {
+      killed.add(pid);
+      orNullIfOutOfReach(() => process.kill(pid, "SIGKILL"));
+    }
+  }
+}
+
+/** Collects the adopted children that have ended. Node.js must not be waiting for any child in another session. */
+export function reapOrphans(call: CallC): void {
+  const own = processOf(process.pid)!.session;
+  new Descendants(call, ({ parent, session }) => parent === process.pid && session !== own).reap();
+}
+
+/** Trees whose roots are children of this process. */
 export class Descendants {
   readonly #call: CallC;
+  readonly #isRoot: Roots;
   readonly #spawned: () => number | undefined;
 
   /** `spawned` gives the child whose end Node.js is waiting for. */
-  constructor(call: CallC, spawned: () => number | undefined) {
+  constructor(call: CallC, isRoot: Roots, spawned: () => number | undefined = () => undefined) {
     this.#call = call;
+    this.#isRoot = isRoot;
     this.#spawned = spawned;
-    call("prctl", PR_SET_CHILD_SUBREAPER, 1n, 0n, 0n, 0n);
   }
 
-  /** When it returns, none of them can begin another system call. */
   kill(): void {
-    const killed = new Set<number>();
-    for (
-      let found = this.#list();
-      found.length > 0;
-      found = this.#list().filter(({ pid }) => !killed.has(pid))
-    ) {
-      for (const { pid } of found) {
-        killed.add(pid);
-        orNullIfOutOfReach(() => process.kill(pid, "SIGKILL"));
-      }
-    }
+    killTrees(this.#isRoot);
   }
 
   /** Asks them to end, and resolves when all are gone, which may take a `kill`. */
-  async terminate(): Promise<void> {
-    for (const { pid } of this.#list()) orNullIfOutOfReach(() => process.kill(pid, "SIGTERM"));
+  async terminate(signal: NodeJS.Signals): Promise<void> {
+    for (const { pid } of treesOf(this.#isRoot)) orNullIfOutOfReach(() => process.kill(pid, signal));
     while (this.reap()) await sleep(GRACEFUL_POLL_MS);
   }
 
   /** Collects the orphans that have ended. Returns whether any descendant was there. */
   reap(): boolean {
-    const found = this.#list();
+    const found = treesOf(this.#isRoot);
     for (const { pid, parent, isZombie } of found)
       if (isZombie && parent === process.pid && pid !== this.#spawned())
         this.#call("waitpid", pid, 0n, WNOHANG);
@@ -90,13 +134,5 @@ export class Descendants {
       this.kill();
       await sleep(POLL_MS);
     }
-  }
-
-  #list(): Process[] {
-    const all = readdirSync("/proc").flatMap((name) => (/^\d+$/.test(name) && processOf(Number(name))) || []);
-    const own = all.find(({ pid }) => pid === process.pid)?.session;
-    const found = new Set(all.filter(({ parent, session }) => parent === process.pid && session !== own));
-    for (const { pid } of found) for (const other of all) if (other.parent === pid) found.add(other);
-    return [...found];
   }
 }

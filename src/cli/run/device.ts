@@ -1,12 +1,14 @@
 // Mounts and unmounts a volume: as root with the system calls, and as another user with fusermount3.
 import { spawnSync } from "node:child_process";
 import { closeSync, mkdirSync, openSync, readdirSync, readlinkSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import { messageOf } from "../../base/thrown.js";
 import { codeOf } from "../../volume/store/connection.js";
-import type { CallC } from "../daemon/c-library.js";
+import { type CallC, cString } from "../daemon/c-library.js";
 import { CommandFailed } from "../failures.js";
 import { OWN_SOURCE, SUBTYPE, volumeAt } from "./mount-table.js";
-import { pathOutside } from "./places.js";
+import { isRoot, objectionToLinks, withDirectory } from "./path-owners.js";
+import type { Step } from "./places.js";
 
 const DEVICE = "/dev/fuse";
 const HELPER = "fusermount3";
@@ -22,11 +24,17 @@ const MSG_DONTWAIT = 0x40;
 const MSG_CMSG_CLOEXEC = 0x4000_0000;
 const MountFlag = { noSuid: 2n, noDev: 4n, noAtime: 1024n };
 const MNT_DETACH = 2;
+const UMOUNT_NOFOLLOW = 8;
 
 export class MountFailed extends CommandFailed {}
 
-const isRoot = (): boolean => process.getuid?.() === 0;
-const cString = (text: string): Buffer => Buffer.from(`${text}\0`);
+export interface MountPoint {
+  /** Absolute, and without links. */
+  readonly path: string;
+  /** How `--volume` has led there. */
+  readonly steps: readonly Step[];
+  readonly commandUid: number;
+}
 
 export function socketPair(call: CallC): readonly [number, number] {
   const ends = new Int32Array(new ArrayBuffer(8));
@@ -34,22 +42,27 @@ export function socketPair(call: CallC): readonly [number, number] {
   return [ends[0]!, ends[1]!];
 }
 
-/** Returns the descriptor that gets the kernel's requests. `path` must be absolute, and without links. */
-export function mountDevice(call: CallC, path: string): number {
+/** Returns the descriptor that gets the kernel's requests. */
+export function mountDevice(call: CallC, { path, steps, commandUid }: MountPoint): number {
   removeDeadMounts(call, path);
   const other = volumeAt(path);
   if (other !== null)
     throw new MountFailed(
       `process ${other} has mounted a volume at ${path}: stop it, or give each supervisor on this machine a --volume of its own`,
     );
+  // Only now can the owner of the directory be seen.
+  const objection = objectionToLinks(steps, commandUid);
+  if (objection !== null) throw new MountFailed(`--volume: ${objection}`);
   try {
+    if (isRoot()) return withDirectory(path, (pinned) => mountAsRoot(call, path, pinned));
     mkdirSync(path, { recursive: true });
   } catch (error) {
+    if (error instanceof MountFailed) throw error;
     throw new MountFailed(
-      `--volume must be a directory that this user may create or write (${messageOf(error)})`,
+      `--volume must be a directory that this user may create or write (${codeOf(error)} for ${path}). If a part of that path has become a link, check it, and restart this supervisor`,
     );
   }
-  return isRoot() ? mountAsRoot(call, path) : mountWithHelper(call, path);
+  return mountWithHelper(call, path);
 }
 
 /** Removes what a killed supervisor has left, and what this one no longer serves. Its device must be closed. */
@@ -60,7 +73,10 @@ export function removeDeadMounts(call: CallC, path: string): void {
     pid = volumeAt(path)
   ) {
     // Programs that still use it do not keep it there, and get ENOTCONN.
-    if (isRoot()) call("umount2", cString(path), MNT_DETACH);
+    if (isRoot())
+      withDirectory(dirname(path), (parent) =>
+        call("umount2", cString(`${parent}/${basename(path)}`), MNT_DETACH | UMOUNT_NOFOLLOW),
+      );
     else runHelper(["-u", "-z"], path);
   }
 }
@@ -81,14 +97,14 @@ function hasDevice(pid: number): boolean {
   }
 }
 
-function mountAsRoot(call: CallC, path: string): number {
+function mountAsRoot(call: CallC, path: string, pinned: string): number {
   let device: number | undefined;
   try {
     device = openSync(DEVICE, "r+");
     // Other users may use the mount, as the command does with `--user`.
     const options = `fd=${device},user_id=0,group_id=${process.getgid?.()},rootmode=40000,allow_other,${OPTIONS}`;
     const flags = MountFlag.noSuid | MountFlag.noDev | MountFlag.noAtime;
-    call("mount", cString(OWN_SOURCE), cString(path), cString(`fuse.${SUBTYPE}`), flags, cString(options));
+    call("mount", cString(OWN_SOURCE), cString(pinned), cString(`fuse.${SUBTYPE}`), flags, cString(options));
     return device;
   } catch (error) {
     if (device !== undefined) closeSync(device);
@@ -115,7 +131,7 @@ function mountWithHelper(call: CallC, path: string): number {
 function runHelper(flags: readonly string[], path: string, socket?: number): void {
   const { error, status, stderr } = spawnSync(HELPER, [...flags, "--", path], {
     stdio: ["ignore", "ignore", "pipe", socket ?? "ignore"],
-    env: { PATH: pathOutside(path), _FUSE_COMMFD: "3" },
+    env: { PATH: process.env.PATH, _FUSE_COMMFD: "3" },
     encoding: "utf8",
   });
   if (error !== undefined)

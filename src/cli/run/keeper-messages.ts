@@ -1,5 +1,10 @@
 // What a supervisor and its keeper tell each other.
 
+export interface User {
+  readonly uid: number;
+  readonly gid: number;
+}
+
 export interface Launch {
   readonly file: string;
   readonly args: readonly string[];
@@ -7,7 +12,18 @@ export interface Launch {
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Without `--user`, it is null. */
-  readonly user: { readonly uid: number; readonly gid: number } | null;
+  readonly user: User | null;
+}
+
+/** One run of the command. */
+export interface Start {
+  readonly launch: Launch;
+  /** It runs after the command (M15). Null without `--cleanup`. */
+  readonly cleanup: Launch | null;
+  /** Null leaves the command the name of this machine (M11). */
+  readonly hostname: string | null;
+  readonly stopSignal: NodeJS.Signals;
+  readonly volume: string;
 }
 
 /** The exit statuses with which a shell reports a command that it cannot start. */
@@ -16,14 +32,17 @@ export const NOT_FOUND = 127;
 
 export type ToKeeper =
   | { readonly kind: "keepUntil"; readonly machineMs: number }
-  | { readonly kind: "start"; readonly launch: Launch }
+  | { readonly kind: "start"; readonly start: Start }
+  | { readonly kind: "signal"; readonly name: NodeJS.Signals }
   | { readonly kind: "terminate" }
   | { readonly kind: "kill" };
 
 /** After `ended`, no descendant of the command is left. `problem` says why it could not be started. */
 export type FromKeeper =
-  | { readonly kind: "started" }
-  | { readonly kind: "ended"; readonly status: number; readonly problem?: string };
+  | { readonly kind: "started"; readonly pid: number }
+  | { readonly kind: "ended"; readonly status: number; readonly problem?: string }
+  /** `isLasting`: every run on this machine will have it. */
+  | { readonly kind: "warning"; readonly text: string; readonly isLasting: boolean };
 
 /** A monotonic clock that all processes of the machine share. */
 export function machineNow(): number {

@@ -1,44 +1,95 @@
 // How the user's command is started: as whom, where, and with which variables.
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, statSync } from "node:fs";
-import { delimiter, join } from "node:path";
+import { delimiter, join, resolve } from "node:path";
 import { printableLine } from "../../base/printable.js";
 import type { AllSettings, Given } from "../daemon/settings.js";
 import { CommandFailed, UsageError } from "../failures.js";
+import { readCommandEnv } from "./command-env.js";
 import { type Launch, NOT_FOUND, NOT_RUNNABLE } from "./keeper-messages.js";
-import { isInside, pathOutside } from "./places.js";
+import { isRoot, objectionToLinks } from "./path-owners.js";
+import { isInside, pathOutside, stepsTo } from "./places.js";
 
 /** The cluster's settings, with its secret and tokens, and the socket that speaks for this service. */
 const OF_SUPERVISOR = /^(?:SYNOD_|NOTIFY_SOCKET$)/;
 const OF_BUCKET =
   /^AWS_(?:ACCESS_KEY_ID|SECRET_ACCESS_KEY|SESSION_TOKEN|PROFILE|DEFAULT_PROFILE|CONFIG_FILE|SHARED_CREDENTIALS_FILE|WEB_IDENTITY_TOKEN_FILE|ROLE_|CONTAINER_)/;
 
-/** Adds to `warnings`. Throws `UsageError` or `CommandFailed`. */
+/** They make a process load other code. */
+const LOADING_VARIABLES = ["NODE_OPTIONS", "NODE_PATH", "LD_PRELOAD", "LD_LIBRARY_PATH"];
+
+export interface LaunchPlan {
+  /** It lacks the variables of `envFile`. */
+  readonly launch: Launch;
+  readonly envFile: Given | null;
+  readonly cleanupLine: string | null;
+}
+
+/** `env` is what the supervisor has inherited. Adds to `warnings`. Throws `UsageError`. */
 export function planLaunch(
   words: readonly string[],
-  volume: string,
+  env: Launch["env"],
   settings: AllSettings,
   warnings: string[],
-): Launch {
+): LaunchPlan {
   const [file = "", ...args] = words;
-  checkRunnable(file, volume);
   const hasBucket = settings.get("backup-dir")?.text.includes("://") === true;
-  const ofBucket = Object.keys(process.env).filter((name) => hasBucket && OF_BUCKET.test(name));
+  const ofBucket = Object.keys(env).filter((name) => hasBucket && OF_BUCKET.test(name));
   if (ofBucket.length > 0)
     warnings.push(
-      `the command does not get ${ofBucket.join(", ")}, which open the backups: if it needs keys of its own, start it through a script that sets them`,
+      `the command does not get ${ofBucket.join(", ")}, which open the backups: if it needs keys of its own, put them into --command-env`,
     );
-  const inherited = Object.entries(process.env).filter(
+  const inherited = Object.entries(env).filter(
     ([name]) => !OF_SUPERVISOR.test(name) && !ofBucket.includes(name),
   );
   const given = settings.get("user");
-  const { variables = {}, user = null } = given === undefined ? {} : accountOf(given, pathOutside(volume));
-  return { file, args, cwd: process.cwd(), env: { ...Object.fromEntries(inherited), ...variables }, user };
+  const { variables = {}, user = null } = given === undefined ? {} : accountOf(given);
+  const loading = LOADING_VARIABLES.filter((name) => user !== null && user.uid !== 0 && env[name]);
+  if (loading.length > 0)
+    warnings.push(
+      `the supervisor has ${loading.join(" and ")}, so it loads the application's code as root: move the command's variables into --command-env`,
+    );
+  const envFile = nonEmpty(settings.get("command-env"), "name a file with the command's variables");
+  return {
+    launch: { file, args, cwd: process.cwd(), env: { ...Object.fromEntries(inherited), ...variables }, user },
+    envFile: envFile && { ...envFile, text: resolve(envFile.text) },
+    cleanupLine: nonEmpty(settings.get("cleanup"), "give a line for the shell")?.text ?? null,
+  };
 }
 
-/** A standby would otherwise find out only when it is needed. What is in the volume cannot be known yet. */
-function checkRunnable(file: string, volume: string): void {
-  const folders = (process.env.PATH ?? "/usr/bin:/bin").split(delimiter);
+/** An unset variable of a start script leaves a flag empty. */
+function nonEmpty(given: Given | undefined, advice: string): Given | null {
+  if (given?.text.trim() === "") throw new UsageError(`${given.source} is empty: ${advice}`);
+  return given ?? null;
+}
+
+/** The command and its cleanup, with the variables that the file has now. Rejects with `UsageError`. */
+export async function prepareLaunch(
+  { launch, envFile, cleanupLine }: LaunchPlan,
+  volume: string,
+): Promise<{ readonly launch: Launch; readonly cleanup: Launch | null }> {
+  const { cwd, user } = launch;
+  // The keeper enters it as root.
+  const objection = objectionToLinks(stepsTo(cwd), user?.uid ?? 0);
+  if (objection !== null) throw new UsageError(`the working directory: ${objection}`);
+  const env = { ...launch.env, ...(envFile && (await readCommandEnv(envFile, volume, user))) };
+  const cleanup = cleanupLine && {
+    file: "/bin/sh",
+    args: ["-c", cleanupLine],
+    // It also runs while the mount is stuck or gone.
+    cwd: isInside(cwd, volume) ? "/" : cwd,
+    env: { ...env, PATH: pathOutside(volume, env.PATH) },
+    user,
+  };
+  return { launch: { ...launch, env }, cleanup: cleanup || null };
+}
+
+/**
+ * A standby would otherwise find out only when it is needed. What is in the volume cannot be known yet. Throws
+ * `CommandFailed`.
+ */
+export function checkRunnable({ file, env }: Launch, volume: string): void {
+  const folders = (env.PATH ?? "/usr/bin:/bin").split(delimiter);
   const paths = file.includes("/") ? [file] : folders.map((folder) => join(folder, file));
   if (paths.some((path) => isInside(path, volume))) return;
   const found = paths.filter((path) => mayAccess(path, constants.F_OK) && statSync(path).isFile());
@@ -64,18 +115,15 @@ function mayAccess(path: string, mode: number): boolean {
 }
 
 /** A number needs no entry in the user database, as in a container. */
-function accountOf(
-  { text, source }: Given,
-  path: string,
-): {
+function accountOf({ text, source }: Given): {
   readonly variables?: Launch["env"];
   readonly user?: Launch["user"];
 } {
-  if (process.getuid?.() !== 0)
+  if (!isRoot())
     throw new UsageError(`${source} needs root: remove it, and the command runs as the present user`);
   const [user = "", group] = text.split(/:(.*)/s);
-  const [name, , uid = user, ownGid, , home] = entryOf("passwd", user, path);
-  const gid = group === undefined ? (ownGid ?? uid) : (entryOf("group", group, path)[2] ?? group);
+  const [name, , uid = user, ownGid, , home] = entryOf("passwd", user);
+  const gid = group === undefined ? (ownGid ?? uid) : (entryOf("group", group)[2] ?? group);
   const isId = (id: string): boolean => /^\d+$/.test(id) && Number(id) < 2 ** 31;
   if (!isId(uid))
     throw new UsageError(
@@ -92,10 +140,10 @@ function accountOf(
   };
 }
 
-function entryOf(database: "passwd" | "group", key: string, path: string): string[] {
+function entryOf(database: "passwd" | "group", key: string): string[] {
   const { status, stdout } = spawnSync("getent", [database, "--", key], {
     encoding: "utf8",
-    env: { PATH: path },
+    env: { PATH: process.env.PATH },
   });
   return status === 0 ? stdout.trim().split(":") : [];
 }

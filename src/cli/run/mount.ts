@@ -7,15 +7,22 @@ import { answer } from "../../volume/fuse/answers.js";
 import { MAX_WRITE_BYTES } from "../../volume/fuse/messages.js";
 import { codeOf } from "../../volume/store/connection.js";
 import type { CallC } from "../daemon/c-library.js";
-import { MountFailed, mountDevice, O_CLOEXEC, removeDeadMounts, socketPair } from "./device.js";
+import {
+  MountFailed,
+  type MountPoint,
+  mountDevice,
+  O_CLOEXEC,
+  removeDeadMounts,
+  socketPair,
+} from "./device.js";
 
 const REQUEST_BYTES = MAX_WRITE_BYTES + 4096;
 const F_SETFL = 4;
 
-/** Throws `MountFailed` unless this process could mount a volume at `path` now. */
-export function tryMount(call: CallC, path: string): void {
-  closeSync(mountDevice(call, path));
-  removeDeadMounts(call, path);
+/** Throws `MountFailed` unless this process could mount a volume there now. */
+export function tryMount(call: CallC, point: MountPoint): void {
+  closeSync(mountDevice(call, point));
+  removeDeadMounts(call, point.path);
 }
 
 /**
@@ -24,10 +31,11 @@ export function tryMount(call: CallC, path: string): void {
  */
 export function mount(
   call: CallC,
-  path: string,
+  point: MountPoint,
   files: FileSystem,
   giveUp: (cause: unknown) => void,
 ): () => void {
+  const { path } = point;
   const reply = (bytes: Uint8Array | null): void => {
     if (bytes === null || requests.destroyed) return;
     try {
@@ -37,7 +45,7 @@ export function mount(
       if (codeOf(error) !== "ENOENT" && codeOf(error) !== "ENODEV") throw error;
     }
   };
-  const { requests, descriptor } = listenTo(call, mountDevice(call, path), (request) => {
+  const { requests, descriptor } = listenTo(call, mountDevice(call, point), (request) => {
     answer(files, request).then(reply).catch(giveUp);
   });
   requests.on("error", (cause) =>

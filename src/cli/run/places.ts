@@ -1,6 +1,6 @@
 // What may be inside the volume's directory (M9). The supervisor must use no file there, because a process that waits
 // for its own mount never returns, and the mount must not hide the user's files unnoticed.
-import { lstatSync, readdirSync, readlinkSync } from "node:fs";
+import { lstatSync, readdirSync, readlinkSync, type Stats } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, delimiter, dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -12,24 +12,51 @@ import { volumeAt } from "./mount-table.js";
 
 /** As in Linux. */
 const MAX_LINKS = 40;
+export const OWN_FOLDER = dirname(fileURLToPath(import.meta.url));
+
+/** One name on the way along a path. */
+export interface Step {
+  /** Absolute, and without links before its last part. */
+  readonly place: string;
+  /** Undefined if it is missing, out of reach, or in a mounted volume. */
+  readonly stats: Stats | undefined;
+  /** Where it leads in the end. Null unless it is a link. */
+  readonly target: string | null;
+}
 
 /** Like `realpath`, but the path need not exist, and nothing in a mounted volume is touched, since that may hang. */
-export function realPlace(path: string, links = 0): string {
+export function realPlace(path: string): string {
+  return endOf(stepsTo(path));
+}
+
+export function endOf(steps: readonly Step[]): string {
+  const last = steps.at(-1);
+  return last?.target ?? last?.place ?? "/";
+}
+
+/** The steps that a link stands for come before it. */
+export function stepsTo(path: string, links = 0): Step[] {
   const absolute = resolve(path);
-  if (absolute === "/") return absolute;
+  if (absolute === "/") return [];
   if (links > MAX_LINKS) throw new UsageError(`${path} is a loop of symbolic links`);
-  const parent = realPlace(dirname(absolute), links);
+  const above = stepsTo(dirname(absolute), links);
+  const parent = endOf(above);
   const place = join(parent, basename(absolute));
-  if (isInVolume(place) || !isLink(place)) return place;
-  return realPlace(resolve(parent, readlinkSync(place)), links + 1);
+  const stats = statsOf(place);
+  if (stats?.isSymbolicLink() !== true) return [...above, { place, stats, target: null }];
+  const text = readlinkSync(place);
+  // The owner must be that of the link which was read, and not of one that it has just replaced.
+  if (statsOf(place)?.ctimeMs !== stats.ctimeMs) return stepsTo(path, links + 1);
+  const inner = stepsTo(resolve(parent, text), links + 1);
+  return [...above, ...inner, { place, stats, target: endOf(inner) }];
 }
 
 /** `PATH` often has folders of another user. Whoever needs such a path reports the error. */
-function isLink(place: string): boolean {
+export function statsOf(place: string): Stats | undefined {
   try {
-    return lstatSync(place).isSymbolicLink();
+    return isInVolume(place) ? undefined : lstatSync(place);
   } catch {
-    return false;
+    return undefined;
   }
 }
 
@@ -42,9 +69,9 @@ export function isInside(path: string, folder: string): boolean {
   return [resolve(path), realPlace(path)].some((place) => join(place, "/").startsWith(prefix));
 }
 
-/** `PATH` for the supervisor's own helpers. The command's may have folders in the volume, such as a virtualenv. */
-export function pathOutside(volume: string): string {
-  return (process.env.PATH ?? "/usr/bin:/bin")
+/** A `PATH` for programs that must not wait for the mount. The command's may have a virtualenv there. */
+export function pathOutside(volume: string, path = "/usr/bin:/bin"): string {
+  return path
     .split(delimiter)
     .filter((folder) => !isInside(folder, volume))
     .join(delimiter);
@@ -67,7 +94,7 @@ export function checkPlaces(
     ["the log", fileOf(2)],
     ["the folder for temporary files", tmpdir()],
     ["Node.js", process.execPath],
-    ["Synod itself", dirname(fileURLToPath(import.meta.url))],
+    ["Synod itself", OWN_FOLDER],
   ];
   for (const [what, path] of places)
     if (path !== undefined && isInside(path, volume))

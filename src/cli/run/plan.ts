@@ -3,7 +3,7 @@ import { isIP } from "node:net";
 import { type HostPort, hostPortText, isLoopback, parseHostPort } from "../../base/host-port.js";
 import type { DatabaseOptions } from "../../database/program/api.js";
 import type { Forward } from "../../volume/forward/forwarder.js";
-import type { AllSettings, Given } from "../daemon/settings.js";
+import { type AllSettings, type Given, isOn } from "../daemon/settings.js";
 import type { TlsPlan } from "../daemon/tls-plan.js";
 import { type HostUrl, isSameSocket, listenHost, parseUrl } from "../daemon/urls.js";
 import { UsageError } from "../failures.js";
@@ -11,23 +11,32 @@ import { splitList } from "../format/lists.js";
 import { millisecondsIn, optionalUrl, replicaOptions, strayWarnings, tlsOf } from "../sql/server/plan.js";
 import { orStandard } from "../sql/server/settings.js";
 import { adminTokens } from "../sql/token.js";
-import type { Launch } from "./keeper-messages.js";
-import { planLaunch } from "./launch.js";
-import { checkPlaces, realPlace } from "./places.js";
+import type { MountPoint } from "./device.js";
+import type { Launch, User } from "./keeper-messages.js";
+import { type LaunchPlan, planLaunch } from "./launch.js";
+import { canRedirect, canWrite, isRoot, objectionToLinks, only } from "./path-owners.js";
+import { checkPlaces, endOf, OWN_FOLDER, realPlace, statsOf, stepsTo } from "./places.js";
 import { RUN_SETTINGS } from "./settings.js";
+import { stopSignalIn } from "./signals.js";
 
 /** An election takes up to about a second, and must not cost the owner its lease. */
 const MIN_FAILOVER_TIMEOUT_MS = 1000;
 const FORWARD_EXAMPLE = "0.0.0.0:8080=127.0.0.1:3000";
+/** Linux allows 64 bytes. */
+const HOSTNAME = /^(?=.{1,64}$)\w[\w-]*(?:\.[\w-]+)*$/;
 /** It stands in for the admin port, if there is none. */
 const PLAIN_URL = parseUrl("http://localhost:1", "");
 
-export interface RunPlan {
+export interface RunPlan extends LaunchPlan {
   readonly database: DatabaseOptions;
   /** Absolute, and without links. */
   readonly volume: string;
+  readonly mountPoint: MountPoint;
   readonly forwards: readonly Forward[];
-  readonly launch: Launch;
+  readonly keepsClientAddress: boolean;
+  /** Null unless it is given. */
+  readonly hostname: string | null;
+  readonly stopSignal: NodeJS.Signals;
   readonly failoverTimeoutMs: number;
   readonly shutdownTimeoutMs: number;
   /** It is null for a lone replica, or without forwarded ports. */
@@ -38,15 +47,16 @@ export interface RunPlan {
   readonly warnings: readonly string[];
 }
 
-/** Throws `UsageError` or `CommandFailed`. */
-export function planRun(settings: AllSettings, words: readonly string[]): RunPlan {
+/** `env` is what the supervisor has inherited. Throws `UsageError` or `CommandFailed`. */
+export function planRun(settings: AllSettings, words: readonly string[], env: Launch["env"]): RunPlan {
   const get = (name: string): Given => orStandard(settings, name, RUN_SETTINGS);
   const warnings = strayWarnings(process.env, "synod run", RUN_SETTINGS);
   if (get("volume").text === "")
     throw new UsageError("--volume is missing: name the directory in which the program keeps its files");
   if (words.length === 0 || words[0] === "")
     throw new UsageError("the command is missing: put it after --, as in -- npm start");
-  const volume = realPlace(get("volume").text);
+  const steps = stepsTo(get("volume").text);
+  const volume = endOf(steps);
   const database = replicaOptions(settings, get("data-dir"));
   checkPlaces(volume, settings, database);
   const forwards = forwardsIn(settings.get("forward"));
@@ -59,11 +69,18 @@ export function planRun(settings: AllSettings, words: readonly string[]): RunPla
     warnings.push(
       `${admin.url.text} has no TLS: anyone who can read the network traffic can see the admin token and backups`,
     );
+  const launchPlan = planLaunch(words, env, settings, warnings);
+  const { user } = launchPlan.launch;
+  checkPlacesOfRoot(database, user, warnings);
   return {
+    ...launchPlan,
     database,
     volume,
+    mountPoint: { path: volume, steps, commandUid: user?.uid ?? 0 },
     forwards,
-    launch: planLaunch(words, volume, settings, warnings),
+    keepsClientAddress: keepsClientAddress(settings.get("keep-client-address"), forwards),
+    hostname: hostnameIn(settings.get("hostname")),
+    stopSignal: stopSignalIn(get("stop-signal")),
     failoverTimeoutMs: millisecondsIn(get("failover-timeout"), MIN_FAILOVER_TIMEOUT_MS),
     shutdownTimeoutMs: millisecondsIn(get("shutdown-timeout"), 0),
     relay: relayOf(settings.get("relay-port"), database, forwards),
@@ -72,6 +89,53 @@ export function planRun(settings: AllSettings, words: readonly string[]): RunPla
     tls: tlsOf(settings, admin?.url ?? PLAIN_URL, "--listen-admin-urls"),
     warnings,
   };
+}
+
+/** M12: what root writes to or runs must be beyond the reach of the command's user. */
+function checkPlacesOfRoot(
+  { dataDir, backups }: DatabaseOptions,
+  user: User | null,
+  warnings: string[],
+): void {
+  const places = {
+    "the data directory": dataDir,
+    "the folder for backups": backups?.to.includes("://") ? undefined : backups?.to,
+    "Node.js": process.execPath,
+    "Synod itself": OWN_FOLDER,
+  };
+  for (const [what, path] of Object.entries(places)) {
+    if (path === undefined) continue;
+    const objection = objectionToLinks(stepsTo(path), user?.uid ?? 0);
+    if (objection !== null) throw new UsageError(`${what}: ${objection}`);
+    if (user === null || user.uid === 0) continue;
+    const stats = statsOf(realPlace(path));
+    if (canRedirect(path, only(user)) || (stats !== undefined && canWrite(stats, only(user))))
+      warnings.push(
+        `the command's user can replace ${what} (${realPlace(path)}), and so act as root: move it to where only root can write`,
+      );
+  }
+}
+
+function keepsClientAddress(given: Given | undefined, forwards: readonly Forward[]): boolean {
+  if (given === undefined || !isOn(given)) return false;
+  if (forwards.length === 0) throw new UsageError(`${given.source} would not be used: it needs --forward`);
+  // Without it, the command's rules for addresses would admit everybody, so a warning is not enough.
+  if (!isRoot()) throw new UsageError(`${given.source} needs root: run the supervisor as root, with --user`);
+  // The route for replies would also take those to clients that connect to such an address directly.
+  const exposed = forwards.find(({ target }) => !isLoopback(target));
+  if (exposed !== undefined)
+    throw new UsageError(
+      `${given.source} needs the command to listen on loopback: give 127.0.0.1 in place of ${exposed.target.host} in --forward`,
+    );
+  return true;
+}
+
+function hostnameIn(given: Given | undefined): string | null {
+  if (given === undefined) return null;
+  if (HOSTNAME.test(given.text) && isIP(given.text) === 0) return given.text;
+  throw new UsageError(
+    `${given.source} is "${given.text}"; use a name as the command hostname prints it, of up to 64 letters, digits, hyphens and dots`,
+  );
 }
 
 function forwardsIn(given: Given | undefined): Forward[] {

@@ -20,6 +20,7 @@ export class Reporter {
   readonly #volume: string;
   readonly #alarms = new Map<Subject, string>();
   readonly #recent = new Set<string>();
+  readonly #said = new Set<string>();
   readonly #setAlarm: (alarm: string, isRaised: boolean) => void;
 
   constructor(logger: Logger, volume: string, setAlarm: (alarm: string, isRaised: boolean) => void) {
@@ -33,6 +34,12 @@ export class Reporter {
     this.#recent.add(text);
     setTimeout(() => this.#recent.delete(text), REPEAT_MS).unref();
     this.#logger.warn({}, text);
+  };
+
+  /** For what stays as it is while this process runs. */
+  readonly warnOnce = (text: string): void => {
+    if (!this.#said.has(text)) this.#logger.warn({}, text);
+    this.#said.add(text);
   };
 
   hasAlarm(subject: Subject): boolean {

@@ -1,5 +1,5 @@
 // `synod run`: its flags and its help. The supervisor is loaded only when it runs.
-import { Command } from "commander";
+import { Command, Option } from "commander";
 import { givenSettings, optionOf } from "../sql/server/settings.js";
 import { RUN_SETTINGS } from "./settings.js";
 
@@ -9,7 +9,8 @@ to it, and take over when it fails. An answer leaves a forwarded port only when 
 majority of the disks. Without --discover there is one replica, which exits with the command's status.
 
 It needs Linux with FUSE. Every option can also be set with an environment variable (SYNOD_DATA_DIR for --data-dir).
-SIGTERM and SIGINT end the command, and hand the volume over. See docs/volume/quick-start.md in the Synod package.`;
+SIGTERM and SIGINT end the command, and hand the volume over. SIGHUP, SIGUSR1, SIGUSR2 and SIGQUIT are passed on to it.
+See docs/volume/quick-start.md in the Synod package.`;
 
 export function runCommand(): Command {
   const command = new Command("run")
@@ -17,7 +18,8 @@ export function runCommand(): Command {
     .argument("[command...]", "the program and its arguments, without a shell")
     .addHelpText("after", HELP);
   for (const one of RUN_SETTINGS) {
-    const option = optionOf(one);
+    // A value would swallow the first word of a command that is given without "--".
+    const option = one.isSwitch ? new Option(`--${one.name}`, one.description).preset("true") : optionOf(one);
     if (one.name === "forward")
       option.argParser<string>((text, earlier) => (earlier ? `${earlier},${text}` : text));
     command.addOption(option);

@@ -3,6 +3,7 @@
 //   2. `serve`       opens the ports, and starts the replica
 //   3. `supervise`   stands by, or runs the command, once the replica is ready
 import { randomUUID } from "node:crypto";
+import { hostname } from "node:os";
 import { messageOf } from "../../base/thrown.js";
 import { sleep } from "../../base/wait.js";
 import type { ReplicatedDatabase } from "../../database/index.js";
@@ -28,24 +29,32 @@ import { CommandFailed } from "../failures.js";
 import { type Daemon, runDaemon } from "../sql/server/run-daemon.js";
 import { hasData } from "../stored/data-dir-failure.js";
 import { openAdminPorts, type Supervised } from "./administration.js";
-import { MountFailed } from "./device.js";
+import { CLEANUP_TIMEOUT_MS, runCleanup } from "./cleanup.js";
+import { RoutedClientAddresses } from "./client-addresses.js";
+import { MountFailed, type MountPoint } from "./device.js";
 import { refuseUnfinishedImport } from "./import-mark.js";
+import type { Launch } from "./keeper-messages.js";
+import { checkRunnable, prepareLaunch } from "./launch.js";
 import { tryMount } from "./mount.js";
-import { hidesFiles, notEmpty } from "./places.js";
+import { closeDescriptorsOnExec, useSystemPath } from "./own-process.js";
+import { canWrite, only } from "./path-owners.js";
+import { hidesFiles, notEmpty, realPlace } from "./places.js";
 import { planRun, type RunPlan } from "./plan.js";
 import { addVolumeMetrics, Reporter } from "./reporter.js";
+import { passSignalsOn, statusOfSignal } from "./signals.js";
 import { connectionsPerPort, socketControlWith } from "./sockets.js";
 import { KeptWorkplace } from "./workplace.js";
 
 const CHECK_MS = 1000;
 const PROBE_MS = 3000;
-const GROUP_WRITES = 0o020;
-const OTHERS_WRITE = 0o002;
 
 const clock = new NodeClock();
+/** That of the latest term. */
+let workplace: KeptWorkplace | null = null;
 
 interface Prepared extends RunPlan {
   readonly call: CallC;
+  readonly cleanup: Launch | null;
 }
 
 export function runSupervisor(settings: AllSettings, words: readonly string[]): Promise<void> {
@@ -61,13 +70,19 @@ async function prepare(settings: AllSettings, words: readonly string[]): Promise
     throw new CommandFailed(
       "synod run needs FUSE on Linux for x86-64 or Arm64: run it in such a virtual machine or container",
     );
-  const plan = planRun(settings, words);
+  passSignalsOn((name) => workplace?.signal(name));
+  const inherited = { ...process.env };
+  useSystemPath(realPlace(settings.get("volume")?.text || "/"));
+  const plan = planRun(settings, words, inherited);
   const call = await openCLibrary().catch((error: unknown) => {
     throw new CommandFailed(
       `synod run needs the optional package ffi-rs (${messageOf(error)}): reinstall Synod without --omit=optional`,
     );
   });
-  tryMount(call, plan.volume);
+  closeDescriptorsOnExec(call);
+  const { launch, cleanup } = await prepareLaunch(plan, plan.volume);
+  checkRunnable(launch, plan.volume);
+  tryMount(call, plan.mountPoint);
   const { dataDir, discover } = plan.database;
   refuseUnfinishedImport(dataDir);
   if (discover === undefined && ((await peekInto(dataDir))?.identity?.cluster?.members.length ?? 0) > 1)
@@ -76,7 +91,7 @@ async function prepare(settings: AllSettings, words: readonly string[]): Promise
     );
   if (hidesFiles(plan.volume) && !(await hasData(dataDir))) throw notEmpty(plan.volume, dataDir);
   leaveLogBlocking(call);
-  return { ...plan, call };
+  return { ...plan, call, cleanup };
 }
 
 async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Promise<void> {
@@ -88,14 +103,23 @@ async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Pro
   const { forwards, call } = plan;
   const shared = { maxConnections: connectionsPerPort(forwards.length + 1), warn: reporter.warnRarely };
   const relay = plan.relay && (await Relay.open({ ...shared, place: plan.relay, tls: tls! }));
+  const clientAddresses = plan.keepsClientAddress
+    ? new RoutedClientAddresses(call, forwards, reporter.warnRarely)
+    : null;
   const forwarder = new Forwarder({
     ...shared,
     forwards,
     relay,
     clock,
+    shutdownTimeoutMs: plan.shutdownTimeoutMs,
     control: socketControlWith(call),
+    clientAddresses,
   });
   await forwarder.listen();
+  await clientAddresses?.open();
+  // An engine may have restarted its container with the machine. If it is not up yet, the replica is needed anyway.
+  const problem = plan.cleanup && (await runCleanup(plan.cleanup, { isDetached: true }));
+  if (problem !== null) logger.warn({}, problem);
   const database = openSupervisedDatabase({ ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics });
   const supervised: Supervised = { database, ports: null, isStopping: false };
   const crashed = database.crashed.then((error) => Promise.reject(error));
@@ -115,13 +139,15 @@ async function serve(plan: Prepared, settings: AllSettings, daemon: Daemon): Pro
     if (supervised.isStopping) return;
     supervised.ports = portsOf(plan, database, relay?.port ?? 0, reporter);
     await Promise.race([crashed, supervise(plan, supervised.ports, forwarder, reporter, daemon)]);
-    if (supervised.isStopping) process.exitCode = 0;
+    // A command that dies of its stop signal has done what it was asked to.
+    if (supervised.isStopping && process.exitCode === statusOfSignal(plan.stopSignal)) process.exitCode = 0;
   } catch (error) {
     throw error instanceof NotAVolume
       ? new CommandFailed(`${plan.database.dataDir}: ${error.message}`)
       : error;
   } finally {
     await forwarder.close();
+    await clientAddresses?.close();
     await database.close();
   }
 }
@@ -151,25 +177,37 @@ function portsOf(
   const isLone = plan.database.discover === undefined;
   const rootOwner = launch.user ?? { uid: process.getuid!(), gid: process.getgid!() };
   return {
-    settings: { failoverTimeoutMs, shutdownTimeoutMs, isLone, relayPort, rootOwner, sizes: VOLUME_SIZES },
+    settings: {
+      failoverTimeoutMs,
+      shutdownTimeoutMs,
+      cleanupTimeoutMs: plan.cleanup === null ? 0 : CLEANUP_TIMEOUT_MS,
+      hostname: plan.hostname ?? hostname(),
+      isLone,
+      relayPort,
+      rootOwner,
+      sizes: VOLUME_SIZES,
+    },
     clock,
     connection: connectionTo(database),
     peers: new Peers(database),
     runId: randomUUID(),
     disk: diskOf(plan.database.dataDir, clock),
-    async open(files, giveUp) {
+    async open(files, recorded, giveUp) {
       reporter.checkHiddenFiles();
-      const { uid, gid, mode } = await files.contents.attributes(ROOT);
-      if (
-        launch.user &&
-        uid !== launch.user.uid &&
-        (mode & (gid === launch.user.gid ? GROUP_WRITES : OTHERS_WRITE)) === 0
-      )
+      const root = await files.contents.attributes(ROOT);
+      if (launch.user && !canWrite(root, only(launch.user)))
         reporter.warnRarely(
-          `${plan.volume} belongs to user ${uid}, so the command cannot create files there: on this machine, give it to the command's user with chown -R`,
+          `${plan.volume} belongs to user ${root.uid}, so the command cannot create files there: on this machine, give it to the command's user with chown -R`,
         );
       const alarm = (text: string | null): void => reporter.alarm("listening", text);
-      return new KeptWorkplace({ ...plan, clock, warn: reporter.warnRarely, alarm }, files, giveUp);
+      const name = plan.hostname ?? recorded.hostname;
+      if (name === null)
+        reporter.warnOnce(
+          "this volume is from release 0.8.0, and has not recorded a host name, so the command has another one on each machine: give every supervisor --hostname, with the name that its files expect",
+        );
+      const { warnRarely: warn, warnOnce } = reporter;
+      workplace = new KeptWorkplace({ ...plan, hostname: name, clock, warn, warnOnce, alarm }, files, giveUp);
+      return workplace;
     },
     report: reporter.onEvent,
   };
@@ -197,7 +235,7 @@ async function supervise(
 }
 
 async function watchMachine(
-  { call, volume }: Prepared,
+  { call, mountPoint }: Prepared,
   reporter: Reporter,
   supervisor: Supervisor,
 ): Promise<never> {
@@ -205,13 +243,13 @@ async function watchMachine(
     reporter.checkFailures(supervisor);
     if (supervisor.term !== null) continue;
     reporter.checkHiddenFiles();
-    if (reporter.hasAlarm("mount")) reporter.alarm("mount", obstacleToMounting(call, volume));
+    if (reporter.hasAlarm("mount")) reporter.alarm("mount", obstacleToMounting(call, mountPoint));
   }
 }
 
-function obstacleToMounting(call: CallC, volume: string): string | null {
+function obstacleToMounting(call: CallC, mountPoint: MountPoint): string | null {
   try {
-    tryMount(call, volume);
+    tryMount(call, mountPoint);
     return null;
   } catch (error) {
     if (error instanceof MountFailed) return error.message;

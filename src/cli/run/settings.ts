@@ -17,12 +17,37 @@ export const RUN_SETTINGS: readonly Setting[] = [
   setting("data-dir", "dir", "data directory, outside the volume", STANDARD_DATA_DIR),
   setting("user", "name", "as root: run the command as this user, or as user:group"),
   setting(
+    "command-env",
+    "file",
+    "variables for the command alone, as in systemd's EnvironmentFile; read at each start",
+  ),
+  setting(
+    "hostname",
+    "name",
+    "the command's host name on this machine (default: the one that the volume has recorded)",
+  ),
+  setting("stop-signal", "signal", "the signal that asks the command to end", "SIGTERM"),
+  setting(
+    "cleanup",
+    "line",
+    "shell line that ends what the command has started elsewhere, such as a container; runs before and after it",
+  ),
+  {
+    ...setting("keep-client-address", "", "as root: let the command see the address of each client"),
+    isSwitch: true,
+  },
+  setting(
     "failover-timeout",
     "duration",
     "how long the command may run without hearing from a majority",
     "5s",
   ),
-  setting("shutdown-timeout", "duration", "how long the command has to end after SIGTERM", "10s"),
+  setting(
+    "shutdown-timeout",
+    "duration",
+    "how long the command has to end after its stop signal, and its last answers to arrive",
+    "10s",
+  ),
   setting(
     "relay-port",
     "port",

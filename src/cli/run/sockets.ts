@@ -1,13 +1,20 @@
 // What the forwarded ports need of Linux, beyond what Node.js offers.
 import { readFileSync } from "node:fs";
-import type { Socket } from "node:net";
-import { constants } from "node:os";
-import type { SocketControl } from "../../volume/forward/splice.js";
-import type { CallC } from "../daemon/c-library.js";
+import { isIP, type Socket } from "node:net";
+import { getSystemErrorName } from "node:util";
+import type { HostPort } from "../../base/host-port.js";
+import type { SocketControl } from "../../volume/forward/socket-control.js";
+import { type CallC, cString } from "../daemon/c-library.js";
 
+/** By the version of IP. */
+export const AddressFamily = { 4: 2, 6: 10 } as const;
+/** Of `sockaddr_in` and `sockaddr_in6`, which begin with the family and the port. */
+const ADDRESS_LAYOUTS = { 4: { bytes: 16, hostAt: 4 }, 6: { bytes: 28, hostAt: 8 } } as const;
 const SOL_SOCKET = 1;
+const SO_REUSEADDR = 2;
 const SO_ERROR = 4;
 const SO_LINGER = 13;
+const SIOCOUTQ = 0x5411n;
 const MAX_CONNECTIONS = 10_000;
 /** For the replica's files and its peers. */
 const RESERVED_DESCRIPTORS = 512;
@@ -17,24 +24,58 @@ interface WithHandle {
   readonly _handle?: { readonly fd: number } | null;
 }
 
+const bytesOf = (...words: number[]): Buffer => Buffer.from(Int32Array.from(words).buffer);
+
+export function setOption(
+  call: CallC,
+  descriptor: number,
+  level: number,
+  name: number,
+  ...words: number[]
+): void {
+  const value = bytesOf(...words);
+  call("setsockopt", descriptor, level, name, value, value.length);
+}
+
+export function allowPortReuse(call: CallC, descriptor: number): void {
+  setOption(call, descriptor, SOL_SOCKET, SO_REUSEADDR, 1);
+}
+
+/** The host must be an IP address. */
+export function socketAddressOf(call: CallC, { host, port }: HostPort): Buffer {
+  const version = isIP(host) as 4 | 6;
+  const { bytes, hostAt } = ADDRESS_LAYOUTS[version];
+  const address = Buffer.alloc(bytes);
+  address.writeUInt16LE(AddressFamily[version], 0);
+  address.writeUInt16BE(port, 2);
+  call("inet_pton", AddressFamily[version], cString(host), address.subarray(hostAt));
+  return address;
+}
+
 export function socketControlWith(call: CallC): SocketControl {
-  const bytesOf = (...words: number[]): Buffer => Buffer.from(Int32Array.from(words).buffer);
-  const descriptorOf = (socket: Socket): number =>
-    socket.destroyed ? -1 : ((socket as WithHandle)._handle?.fd ?? -1);
+  /** Calls `use` unless the socket is closed, and returns the number that it has put into `result`, or 0. */
+  const whileOpen = (socket: Socket, use: (descriptor: number, result: Buffer) => unknown): number => {
+    const descriptor = socket.destroyed ? -1 : ((socket as WithHandle)._handle?.fd ?? -1);
+    const result = bytesOf(0);
+    if (descriptor >= 0) use(descriptor, result);
+    return result.readInt32LE();
+  };
   return {
-    // The kernel does it, so it also holds for a process that is killed.
-    resetOnClose(socket, isOn) {
-      const descriptor = descriptorOf(socket);
-      // `linger`: whether to wait for unsent data, and for how many seconds.
-      const linger = bytesOf(Number(isOn), 0);
-      if (descriptor >= 0) call("setsockopt", descriptor, SOL_SOCKET, SO_LINGER, linger, linger.length);
+    // The kernel does it, so it also holds for a process that is killed. The words of `linger` say whether to wait for
+    // unsent data, and for how many seconds.
+    resetOnClose: (socket, isOn) =>
+      void whileOpen(socket, (descriptor) =>
+        setOption(call, descriptor, SOL_SOCKET, SO_LINGER, Number(isOn), 0),
+      ),
+    takeError(socket) {
+      const error = whileOpen(socket, (descriptor, result) =>
+        call("getsockopt", descriptor, SOL_SOCKET, SO_ERROR, result, bytesOf(result.length)),
+      );
+      return error === 0 ? null : getSystemErrorName(-error);
     },
-    wasReset(socket) {
-      const descriptor = descriptorOf(socket);
-      const error = bytesOf(0);
-      if (descriptor >= 0) call("getsockopt", descriptor, SOL_SOCKET, SO_ERROR, error, bytesOf(error.length));
-      return error.readInt32LE() === constants.errno.ECONNRESET;
-    },
+    unacknowledgedBytes: (socket) =>
+      whileOpen(socket, (descriptor, result) => call("ioctl", descriptor, SIOCOUTQ, result)),
+    allowPortReuse: (socket) => void whileOpen(socket, (descriptor) => allowPortReuse(call, descriptor)),
   };
 }
 

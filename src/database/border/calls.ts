@@ -133,6 +133,8 @@ export interface ReplicaCalls extends ControlCalls, SyncCalls, AgentCalls {
   close(): Promise<void>;
   /** That of the state which this replica has applied, or 0 if it has none. It needs no majority. */
   applicationId(): number;
+  /** The protocol version that all members know (V7), or 0 without a roster. */
+  rosterVersion(): number;
   /** Resolves with what that member's program answers, or with null if it does not. */
   askSupervisor(member: number, question: Uint8Array): Promise<Uint8Array | null>;
 

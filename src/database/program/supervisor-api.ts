@@ -5,6 +5,8 @@ import type { AgentCalls } from "../../library/for-products/admin.js";
 export interface SupervisorCalls {
   readonly agent: AgentCalls;
   setAlarm(alarm: string, isRaised: boolean): void;
+  /** The protocol version that all members know (V7). */
+  rosterVersion(): Promise<number>;
   /** Resolves with what that member's supervisor answers, or with null if it does not. */
   askSupervisor(member: number, question: Uint8Array): Promise<Uint8Array | null>;
   /** `answer` runs in this thread, so a supervisor that is stuck gives no answer, although its replica would. */

@@ -22,6 +22,8 @@ export interface CommandReport {
   readonly restarts: number;
   /** How many pieces of the command's output have passed the gate, and how long they have waited there in all. */
   readonly gate: { readonly count: number; readonly totalMs: number };
+  /** The id of the command's process, while it runs. Release 0.8.0 does not tell. */
+  readonly pid?: number;
 }
 
 export interface MemberName {

@@ -34,12 +34,13 @@ export function commandTexts({ members }: Overview): string[] {
   if (members.every(({ command }) => command === undefined)) return [];
   const texts = members.flatMap((member) => {
     if (!member.command || member.command.state === "standby") return [];
-    const { state, restarts, gate } = member.command;
+    const { state, restarts, gate, pid } = member.command;
+    const process = pid === undefined ? "" : ` Its process id is ${pid}.`;
     const delay =
       gate.count === 0
         ? ""
         : ` Its answers have waited ${(gate.totalMs / gate.count).toFixed(1)} ms on average.`;
-    return `The command is ${state} on ${memberLabel(member)}, after ${restarts} restart${restarts === 1 ? "" : "s"}.${delay}`;
+    return `The command is ${state} on ${memberLabel(member)}, after ${restarts} restart${restarts === 1 ? "" : "s"}.${delay}${process}`;
   });
   return texts.length > 0 ? texts : ["No replica that answers runs the command."];
 }

@@ -14,16 +14,22 @@ import { FileSystem } from "../files/file-system.js";
 import { commitAsOwner } from "../store/owner-commit.js";
 import { CHUNK_BYTES, ROOT } from "../store/records.js";
 import { ANYONE, amendTenure } from "../store/tenure.js";
+import { upgradeVolume } from "../store/upgrade.js";
 import { type Copied, CopyFailed, pathIn } from "./copying.js";
 
 const CLAIM = { epoch: 1, claim: "import", member: ANYONE, relayPort: 0, timeoutMs: 0 };
 const PIECE_BYTES = 64 * CHUNK_BYTES;
 const ZEROS = Buffer.alloc(PIECE_BYTES);
 
-/** `directory` must be without links. Rejects with `CopyFailed`, `FileError`, or the error of a file. */
-export async function importFiles(ports: FilePorts, directory: string): Promise<Copied> {
+/**
+ * `directory` must be without links, and `hostname` is that of the machine on which the program has run. Rejects with
+ * `CopyFailed`, `FileError`, or the error of a file.
+ */
+export async function importFiles(ports: FilePorts, directory: string, hostname: string): Promise<Copied> {
   const root = Buffer.from(directory);
   const files = await FileSystem.takeOver(ports, CLAIM, { uid: 0, gid: 0 });
+  // The new replica is the only member, so it need not wait for others to know the format.
+  await commitAsOwner(ports, (run) => upgradeVolume(run, { epoch: CLAIM.epoch, hostname }));
   const before = fingerprintOf(root);
   const copy = new Import(files);
   await copy.fill(ROOT, root, lstatSync(root, { bigint: true }));

@@ -1,6 +1,6 @@
 // The forwarded ports of one supervisor. A new connection is held until a command listens: on this machine, where it
 // passes the gate, or on the owner's, to which it is relayed.
-import { createServer, type Server, type Socket } from "node:net";
+import { createServer, isIP, type Server, type Socket } from "node:net";
 import type { Clock } from "../../base/clock.js";
 import {
   type HostPort,
@@ -14,16 +14,24 @@ import { listenAt } from "../../library/for-products/files.js";
 import type { Peers } from "../ownership/peers.js";
 import type { Supervisor } from "../ownership/supervisor.js";
 import type { Term } from "../ownership/term.js";
+import { BACKLOG_LIMITS, Backlog } from "./backlog.js";
 import { Gate } from "./gate.js";
-import { type Hello, KEEP_ALIVE_MS, type Relay, Reply } from "./relay.js";
-import { type SocketControl, splice } from "./splice.js";
-import { connectToTarget, type Origin } from "./target.js";
+import { type Hello, type Relay, Reply } from "./relay.js";
+import type { ClientAddresses, SocketControl } from "./socket-control.js";
+import { SourcePorts } from "./source-ports.js";
+import { Splice, type SplicePorts } from "./splice.js";
+import { connectToTarget, type Origin, SOCKET_OPTIONS, type TargetPorts } from "./target.js";
 
 const HOLD_MS = 60_000;
 const FIRST_PAUSE_MS = 10;
 const MAX_PAUSE_MS = 200;
-/** After a release, the last answers of the command have this long to arrive. */
+/** At a stop, a server that is silent for so long has sent its last answer. */
 const LAST_ANSWERS_MS = 500;
+/** A former owner that is silent for so long is dead or stuck. One that has released still delivers its answers. */
+const FORMER_OWNER_SILENCE_MS = 2000;
+/** A client that has sent something and then reset its connection is still passed on, unless that takes longer. */
+const RESET_CLIENT_MS = 1000;
+const SWEEP_MS = 500;
 const PROBE_TIMEOUT_MS = 6000;
 
 export interface Forward {
@@ -39,7 +47,11 @@ export interface ForwarderOptions {
   readonly clock: Clock;
   /** For each port. */
   readonly maxConnections: number;
+  /** At a stop, the answers that are on their way have this long to arrive. */
+  readonly shutdownTimeoutMs: number;
   readonly control: SocketControl;
+  /** It is null without `--keep-client-address`. */
+  readonly clientAddresses: ClientAddresses | null;
   warn(text: string): void;
 }
 
@@ -48,19 +60,33 @@ interface Client extends Origin {
   readonly socket: Socket;
 }
 
+/** How a client has reached the command. */
+interface Link {
+  readonly splice: Splice;
+  /** Null if it is relayed. */
+  readonly term: Term | null;
+}
+
 export class Forwarder {
   readonly #options: ForwarderOptions;
+  readonly #ports: SplicePorts & TargetPorts;
   readonly #servers: Server[] = [];
-  /** Each has the term whose command it has reached, or null while it is held or relayed. */
-  readonly #clients = new Map<Client, Term | null>();
-  /** The connections to owners, with their claims. */
-  readonly #relayed = new Map<Socket, string>();
+  /** Each has null while it is held. */
+  readonly #clients = new Map<Client, Link | null>();
+  /** The connections to owners, with their claims. Each has its splice once the owner has accepted it. */
+  readonly #relayed = new Map<Socket, { readonly claim: string; splice: Splice | null }>();
   readonly #watchedTerms = new WeakSet<Term>();
   #cluster: { readonly supervisor: Supervisor; readonly peers: Peers } | null = null;
   #stopSweeping = (): void => {};
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
+    const backlog = new Backlog(BACKLOG_LIMITS, () =>
+      options.warn(
+        "so many connections are stuck with unread data that the oldest are reset, to save memory",
+      ),
+    );
+    this.#ports = { ...options, backlog, sourcePorts: new SourcePorts(options.control) };
     if (options.relay !== null)
       options.relay.onHello = (socket, hello) => void this.#takeRelayed(socket, hello);
   }
@@ -69,10 +95,7 @@ export class Forwarder {
   async listen(): Promise<void> {
     const { forwards, maxConnections, warn } = this.#options;
     for (const [position, { listen }] of forwards.entries()) {
-      const server = createServer(
-        { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS },
-        (socket) => void this.#take(socket, position),
-      );
+      const server = createServer(SOCKET_OPTIONS, (socket) => void this.#take(socket, position));
       server.maxConnections = maxConnections;
       this.#servers.push(server);
       await listenAt(server, listen, "the clients of the command");
@@ -89,14 +112,22 @@ export class Forwarder {
   serve(supervisor: Supervisor, peers: Peers): void {
     this.#cluster = { supervisor, peers };
     let lastClaim: string | undefined;
-    this.#stopSweeping = every(this.#options.clock, LAST_ANSWERS_MS, () => {
+    this.#stopSweeping = every(this.#options.clock, SWEEP_MS, () => {
       const claim = (
         supervisor.term?.state === "standby" ? supervisor.tenure : (supervisor.term ?? supervisor.tenure)
       )?.claim;
-      // An owner that is dead or stuck does not close them.
-      if (claim === lastClaim) for (const [socket, its] of this.#relayed) if (its !== claim) socket.destroy();
+      if (claim === lastClaim) this.#leaveFormerOwners(claim);
       lastClaim = claim;
     });
+  }
+
+  /** An owner that is dead or stuck does not close its connections. */
+  #leaveFormerOwners(presentClaim: string | undefined): void {
+    for (const [socket, { claim, splice }] of this.#relayed) {
+      if (claim === presentClaim) continue;
+      if (splice === null) socket.destroy();
+      else splice.cutIfSilent(FORMER_OWNER_SILENCE_MS);
+    }
   }
 
   /** Resolves with why the relay to the present owner does not work, or with null if nothing is known to be wrong. */
@@ -116,19 +147,30 @@ export class Forwarder {
     for (const server of this.#servers.splice(0)) server.close();
   }
 
+  /** Delivers the answers that are on their way (M16), and resets the connections that remain. */
   async close(): Promise<void> {
-    const { clock, relay } = this.#options;
+    const { clock, relay, shutdownTimeoutMs } = this.#options;
     this.stopListening();
     relay?.close();
-    const deadline = clock.now() + LAST_ANSWERS_MS;
-    while (this.#clients.size > 0 && clock.now() < deadline) await sleep(clock, FIRST_PAUSE_MS);
+    const since = clock.now();
+    const waitsUpTo = (ms: number): boolean => this.#clients.size > 0 && clock.now() < since + ms;
+    while (waitsUpTo(LAST_ANSWERS_MS)) await sleep(clock, FIRST_PAUSE_MS);
+    while (waitsUpTo(shutdownTimeoutMs)) {
+      for (const [client, link] of this.#clients) {
+        if (link === null) client.socket.destroy();
+        link?.splice.haltRequests();
+        link?.splice.cutIfSilent(LAST_ANSWERS_MS);
+      }
+      await sleep(clock, FIRST_PAUSE_MS);
+    }
     for (const client of this.#clients.keys()) client.socket.destroy();
     this.#stopSweeping();
   }
 
   async #take(socket: Socket, position: number): Promise<void> {
     const arrivedAt = plainAddress(socket.localAddress);
-    const client = { socket, arrivedAt, isRemote: !isLoopback({ host: arrivedAt }) };
+    const isRemote = !isLoopback({ host: arrivedAt });
+    const client = { socket, arrivedAt, isRemote, address: isRemote ? portableAddressOf(socket) : null };
     await this.#hold(client, position, (timeoutMs) => {
       const term = this.#cluster?.supervisor.term;
       return term && term.state !== "standby"
@@ -137,8 +179,9 @@ export class Forwarder {
     });
   }
 
-  async #takeRelayed(socket: Socket, { claim, position, isRemote, isProbe }: Hello): Promise<void> {
-    const client = { socket, arrivedAt: plainAddress(socket.localAddress), isRemote };
+  async #takeRelayed(socket: Socket, hello: Hello): Promise<void> {
+    const { claim, position, isRemote, isProbe, address = null } = hello;
+    const client = { socket, arrivedAt: plainAddress(socket.localAddress), isRemote, address };
     const term = this.#cluster?.supervisor.term;
     if (term?.claim !== claim) return void socket.destroy();
     const hasForward = this.#options.forwards[position] !== undefined;
@@ -190,18 +233,23 @@ export class Forwarder {
     const { target } = this.#options.forwards[position]!;
     const notRunning = "the command is not running";
     if (term.state !== "running") return notRunning;
-    const server = await connectToTarget(target, client);
+    const server = await connectToTarget(target, client, this.#ports);
     if (server instanceof Error)
       return `the command cannot be reached at ${hostPortText(target)} (${server.message}): make it listen there, or correct --forward`;
-    if (term.state !== "running" || client.socket.destroyed) {
+    if (term.state !== "running" || hasLeftNothing(client)) {
       server.destroy();
       return notRunning;
     }
-    this.#clients.set(client, term);
     this.#watch(term);
     if (reply !== null) client.socket.write(reply);
-    splice(client.socket, server, new Gate(term), this.#options.control);
+    this.#join(client, server, term);
     return null;
+  }
+
+  #join(client: Client, server: Socket, term: Term | null): Splice {
+    const splice = new Splice(client.socket, server, term && new Gate(term), this.#ports);
+    if (this.#clients.has(client)) this.#clients.set(client, { term, splice });
+    return splice;
   }
 
   /** M5: when an owner gives up, what its gates hold is never sent. */
@@ -210,22 +258,32 @@ export class Forwarder {
     this.#watchedTerms.add(term);
     term.signal.addEventListener("abort", () => {
       if (term.hasGivenUp)
-        for (const [client, its] of this.#clients) if (its === term) client.socket.destroy();
+        for (const [client, link] of this.#clients) if (link?.term === term) client.socket.destroy();
     });
   }
 
   async #relay(client: Client, position: number, timeoutMs: number): Promise<string | null> {
-    const dialed = this.#dial({ position, isRemote: client.isRemote, isProbe: false });
+    const { isRemote, address } = client;
+    const dialed = this.#dial({ position, isRemote, isProbe: false, address });
     if (dialed === null) return "no replica owns the volume";
-    const giveUp = (): void => void dialed.socket.destroy();
-    client.socket.once("close", giveUp);
-    const reply = await inTime(this.#options.clock, timeoutMs, dialed.reply);
-    client.socket.off("close", giveUp);
-    if (reply === Reply.accepted && !client.socket.destroyed && !dialed.socket.destroyed) {
-      splice(client.socket, dialed.socket, null, this.#options.control);
+    const { clock } = this.#options;
+    let timer: unknown;
+    const onClientClosed = (): void => {
+      timer = clock.at(clock.now() + (hasLeftNothing(client) ? 0 : RESET_CLIENT_MS), () =>
+        dialed.socket.destroy(),
+      );
+    };
+    client.socket.once("close", onClientClosed);
+    const reply = await inTime(clock, timeoutMs, dialed.reply);
+    client.socket.off("close", onClientClosed);
+    clock.cancel(timer);
+    if (reply === Reply.accepted && !hasLeftNothing(client)) {
+      const splice = this.#join(client, dialed.socket, null);
+      const relayed = this.#relayed.get(dialed.socket);
+      if (relayed !== undefined) relayed.splice = splice;
       return null;
     }
-    giveUp();
+    dialed.socket.destroy();
     return reply instanceof Error
       ? `the owner cannot be reached at ${dialed.address} (${reply.message})`
       : "the owner has not reached the command: look at its log";
@@ -242,9 +300,21 @@ export class Forwarder {
     const { member, claim, relayPort: port } = tenure;
     const host = parseHostPort(peers.members().find(({ id }) => id === member)?.address ?? "")?.host;
     if (host === undefined) return null;
-    const dialed = relay.dial({ member, host, port }, { ...hello, claim });
-    this.#relayed.set(dialed.socket, claim);
+    const dialed = relay.dial({ member, host, port }, { ...hello, claim }, this.#ports.sourcePorts);
+    this.#relayed.set(dialed.socket, { claim, splice: null });
     dialed.socket.once("close", () => this.#relayed.delete(dialed.socket));
     return { ...dialed, address: hostPortText({ host, port }) };
   }
+}
+
+/** Whether the connection is closed, and has no unread data. */
+function hasLeftNothing({ socket }: { readonly socket: Socket }): boolean {
+  return socket.destroyed && socket.readableLength === 0;
+}
+
+/** The client's address, unless that means something else on another machine, or on another link. */
+function portableAddressOf({ remoteAddress, remotePort }: Socket): HostPort | null {
+  const host = plainAddress(remoteAddress);
+  const isPortable = isIP(host) !== 0 && !isLoopback({ host }) && !host.includes("%");
+  return isPortable && remotePort !== undefined ? { host, port: remotePort } : null;
 }

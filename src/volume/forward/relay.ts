@@ -5,10 +5,11 @@ import { type HostPort, plainAddress } from "../../base/host-port.js";
 import { listenAt } from "../../library/for-products/files.js";
 import { SecureLinks, worded } from "../../library/for-products/links.js";
 import type { PeerTls } from "../../transport/tls/peer-tls.js";
+import type { SourcePorts } from "./source-ports.js";
+import { SOCKET_OPTIONS } from "./target.js";
 
 const HANDSHAKE_MS = 5000;
 const HELLO_BYTES = 256;
-export const KEEP_ALIVE_MS = 30_000;
 
 /** JSON, padded with spaces. It travels between releases, so fields can only be added. */
 export interface Hello {
@@ -19,6 +20,8 @@ export interface Hello {
   readonly isRemote: boolean;
   /** The standby has no client, and only tries the way. */
   readonly isProbe: boolean;
+  /** That of the client (M17). Release 0.8.0 neither sends nor reads it. */
+  readonly address?: HostPort | null;
 }
 
 /** One byte. A supervisor that does not have that claim, or loses it, closes the connection instead. */
@@ -32,12 +35,7 @@ export interface RelayOptions {
 }
 
 export class Relay {
-  readonly #server: Server = createServer({
-    allowHalfOpen: true,
-    noDelay: true,
-    keepAlive: true,
-    keepAliveInitialDelay: KEEP_ALIVE_MS,
-  });
+  readonly #server: Server = createServer(SOCKET_OPTIONS);
   #links!: SecureLinks;
   onHello = (socket: Socket, _hello: Hello): void => void socket.destroy();
 
@@ -71,20 +69,16 @@ export class Relay {
   dial(
     owner: HostPort & { readonly member: number },
     hello: Hello,
+    sourcePorts: SourcePorts,
   ): { readonly socket: Socket; readonly reply: Promise<number | null | Error> } {
     const { member, host, port } = owner;
-    const options = {
-      host,
-      port,
-      allowHalfOpen: true,
-      noDelay: true,
-      keepAlive: true,
-      keepAliveInitialDelay: KEEP_ALIVE_MS,
-    };
-    const socket = this.#links.connect(member, options, (fault) => {
+    const onReady = (fault: string | null): void => {
       if (fault === null) socket.setTimeout(0).write(JSON.stringify(hello).padEnd(HELLO_BYTES));
       else socket.destroy(new Error(fault));
-    });
+    };
+    const socket = sourcePorts.connect((localPort) =>
+      this.#links.connect(member, { host, port, localPort, ...SOCKET_OPTIONS }, onReady),
+    );
     socket.setTimeout(HANDSHAKE_MS, () => socket.destroy(new Error("there is no answer")));
     let failure: Error | null = null;
     socket.on("error", (error) => {

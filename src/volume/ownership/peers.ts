@@ -1,5 +1,6 @@
 // The other supervisors, as one of them reaches them through its replica. Questions and answers are JSON. They travel
 // between releases, so their meaning must stay, and a question of an unknown kind gets null.
+import { allKnow, type SINCE } from "../../base/protocol-versions.js";
 import { decodeUtf8, encodeUtf8 } from "../../base/utf8.js";
 import type { ReplicatedDatabase } from "../../database/index.js";
 import type { SupervisorCalls } from "../../database/program/supervisor-api.js";
@@ -40,6 +41,11 @@ export class Peers {
 
   isConnected(member: number): boolean {
     return this.#database.status().connected.includes(member);
+  }
+
+  /** Whether every member has a release with this feature, and can no longer go back (V7). */
+  async allKnow(feature: keyof typeof SINCE): Promise<boolean> {
+    return allKnow({ version: await this.#database.rosterVersion() }, feature);
   }
 
   /** Resolves with null if that member's supervisor does not answer. */

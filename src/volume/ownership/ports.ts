@@ -12,6 +12,10 @@ export interface Settings {
   readonly failoverTimeoutMs: number;
   /** How long the command has for ending by itself. */
   readonly shutdownTimeoutMs: number;
+  /** How long after a kill the command may still run elsewhere, until its cleanup has ended it (M15). 0 without one. */
+  readonly cleanupTimeoutMs: number;
+  /** The host name that a new volume records for its command (M11). */
+  readonly hostname: string;
   /** A supervisor without peers ends with its command. */
   readonly isLone: boolean;
   /** Where this supervisor takes relayed connections, or 0. */
@@ -23,7 +27,7 @@ export interface Settings {
 
 /** The user's command, with all its descendants. */
 export interface Command {
-  /** Resolves with its exit status, once all of them are gone. */
+  /** Resolves with its exit status, once all of them are gone, and the cleanup has run. */
   readonly ended: Promise<number>;
   /** Asks it to end. */
   terminate(): void;
@@ -32,9 +36,15 @@ export interface Command {
 
 export interface StartEvents {
   /** It is not called for a command that cannot be started, and clients are sent to it only afterwards. */
-  onStart(): void;
+  onStart(pid: number): void;
   /** It accepts connections on the first forwarded port, or there is none. */
   onListening(): void;
+}
+
+/** What a volume records, so that its command finds the same on every machine. */
+export interface Surroundings {
+  /** Null if the volume is from before that was recorded (M11). */
+  readonly hostname: string | null;
 }
 
 /** The mount of one term, and the keeper of its commands. */
@@ -67,6 +77,6 @@ export interface SupervisorPorts {
   readonly runId: string;
   disk(): DiskSpace;
   /** Mounts the files. `giveUp` is for a mount that fails later. */
-  open(files: FileSystem, giveUp: (cause: unknown) => void): Promise<Workplace>;
+  open(files: FileSystem, recorded: Surroundings, giveUp: (cause: unknown) => void): Promise<Workplace>;
   report(event: OwnerEvent): void;
 }

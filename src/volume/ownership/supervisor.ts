@@ -105,7 +105,10 @@ export class Supervisor {
    */
   async #outlastOwner(): Promise<void> {
     const { clock, peers, settings } = this.#ports;
-    const leaseMs = Math.max(settings.failoverTimeoutMs, this.tenure?.timeoutMs ?? 0);
+    const leaseMs = Math.max(
+      settings.failoverTimeoutMs + settings.cleanupTimeoutMs,
+      this.tenure?.timeoutMs ?? 0,
+    );
     const deadline = clock.now() + settings.shutdownTimeoutMs + leaseMs;
     const outlast = async (member: number): Promise<void> => {
       let heardAt = clock.now();

@@ -26,7 +26,7 @@ function switchTo(states: readonly string[], owner: number) {
       return new Promise(() => {});
     },
   };
-  const settings = { shutdownTimeoutMs: 1000, failoverTimeoutMs: 1000 };
+  const settings = { shutdownTimeoutMs: 1000, cleanupTimeoutMs: 0, failoverTimeoutMs: 1000 };
   return { clock, done: clock.answer(switchOver({ clock, peers, settings } as never, 2)) };
 }
 

@@ -37,7 +37,8 @@ export async function switchOver(ports: Ports, successor: number): Promise<void>
         "no other replica has answered that it runs the command: look at the status, and try again",
       );
   }
-  const takenBy = clock.now() + settings.shutdownTimeoutMs + settings.failoverTimeoutMs;
+  const takenBy =
+    clock.now() + settings.shutdownTimeoutMs + settings.cleanupTimeoutMs + settings.failoverTimeoutMs;
   let isStarting = false;
   for (; state !== "running"; state = await stateThere()) {
     if (state === "restarting")

@@ -7,10 +7,13 @@ import { type CancelSignal, newCancelController, untilCanceled } from "../../bas
 import { inTime, sleep } from "../../base/wait.js";
 import type { CommandReport } from "../../library/for-products/admin.js";
 import { FileSystem } from "../files/file-system.js";
+import { persist, type Run } from "../store/connection.js";
 import { commitAsOwner } from "../store/owner-commit.js";
+import { NEWEST_FORMAT } from "../store/schema.js";
 import { type Amendment, ANYONE, amendTenure, EpochLost, type Tenure } from "../store/tenure.js";
+import { readHostname, upgradeVolume } from "../store/upgrade.js";
 import { Lease } from "./lease.js";
-import type { SupervisorPorts, Workplace } from "./ports.js";
+import type { SupervisorPorts, Surroundings, Workplace } from "./ports.js";
 
 /** A successor's wait allows for clocks whose rates differ by this factor, and for the time that a kill takes. */
 const MAX_DRIFT = 1.05;
@@ -21,6 +24,7 @@ export const FAILURES_PER_TURN = 3;
 const FIRST_PAUSE_MS = 100;
 const MAX_PAUSE_MS = 30_000;
 const LEAD_CHECK_MS = 1000;
+const UPGRADE_CHECK_MS = 1000;
 const MAX_LEAD_PAUSE_MS = 600_000;
 
 export interface Outcome {
@@ -46,7 +50,8 @@ export class Term {
   #workplace: Workplace | null = null;
   #status: number | null = null;
   #isReleased = false;
-  #isRunning = false;
+  /** Null unless the command runs. */
+  #pid: number | null = null;
   #isListening = false;
   #starts = 0;
   #restarts = 0;
@@ -85,7 +90,7 @@ export class Term {
   get state(): CommandReport["state"] {
     if (this.signal.aborted || this.#files === null) return "standby";
     if (this.#leaving.signal.aborted) return "stopping";
-    if (this.#isRunning) return "running";
+    if (this.#pid !== null) return "running";
     return this.#status === null ? "starting" : "restarting";
   }
 
@@ -95,7 +100,8 @@ export class Term {
     if (state === "running" && !this.#isListening) state = this.#restarts === 0 ? "starting" : "restarting";
     // Even a claim that is still being committed needs the other supervisors until its release.
     if (this.#leaving.signal.aborted && !this.signal.aborted) state = "stopping";
-    return { state, restarts: this.#restarts, gate: { ...this.#gate } };
+    const pid = this.#pid;
+    return { state, restarts: this.#restarts, gate: { ...this.#gate }, ...(pid !== null && { pid }) };
   }
 
   /** Ends the command in order, and releases the volume. */
@@ -146,10 +152,11 @@ export class Term {
   /** Resolves with false if it has to leave before its wait is over, in which case it must not release. */
   async #takeOver(last: Tenure | null): Promise<boolean> {
     const { settings, clock, connection, peers, disk, report } = this.#ports;
-    const { failoverTimeoutMs, relayPort, sizes, rootOwner } = settings;
+    const { failoverTimeoutMs, cleanupTimeoutMs, relayPort, sizes, rootOwner } = settings;
+    const ownMs = failoverTimeoutMs + cleanupTimeoutMs;
     const earlierMs = last === null || last.successor !== null ? 0 : last.timeoutMs;
     // If this owner dies while it waits, its successor has to outwait the earlier one too.
-    const timeoutMs = Math.max(earlierMs, failoverTimeoutMs);
+    const timeoutMs = Math.max(earlierMs, ownMs);
     const ports = { connection, clock, sizes, disk, signal: this.signal, giveUp: this.#giveUp };
     this.#files = await FileSystem.takeOver(
       ports,
@@ -163,8 +170,30 @@ export class Term {
     if (waitMs > 0 && !(await this.#pause(waitMs))) return false;
     // Until now, the earlier command may have been reading a file that has no name.
     await this.#files.sweepLeftovers();
-    if (timeoutMs > failoverTimeoutMs) await this.#amend({ timeoutMs: failoverTimeoutMs });
+    if (timeoutMs > ownMs) await this.#amend({ timeoutMs: ownMs });
+    if (last?.format !== NEWEST_FORMAT && !(await this.#tryUpgrade()))
+      this.#upgradeLater().catch(this.#giveUp);
     return true;
+  }
+
+  /** Resolves with false while a member could not read the newest format (V7). */
+  async #tryUpgrade(): Promise<boolean> {
+    const { peers, settings } = this.#ports;
+    if (!(await peers.allKnow("volumeFormat2"))) return false;
+    await this.#commit((run) => upgradeVolume(run, { epoch: this.#epoch, hostname: settings.hostname }));
+    return true;
+  }
+
+  async #upgradeLater(): Promise<void> {
+    do await sleep(this.#ports.clock, UPGRADE_CHECK_MS, this.signal);
+    while (!this.signal.aborted && !this.#leaving.signal.aborted && !(await this.#tryUpgrade()));
+  }
+
+  async #readSurroundings(): Promise<Surroundings> {
+    const { clock, connection, settings } = this.#ports;
+    // The first owner records its own name, even if it has to wait for the upgrade.
+    if (this.#epoch === 1) return { hostname: settings.hostname };
+    return { hostname: await persist(clock, this.signal, () => readHostname(connection)) };
   }
 
   /**
@@ -186,8 +215,9 @@ export class Term {
   /** An operator who has chosen this machine does not wait out the pause for earlier failures. */
   async #runCommands(isChosen: boolean): Promise<void> {
     const { open, settings, report } = this.#ports;
+    const recorded = await this.#readSurroundings();
     this.#checkOwning();
-    const opening = open(this.#files!, this.#giveUp).catch((cause: unknown) => {
+    const opening = open(this.#files!, recorded, this.#giveUp).catch((cause: unknown) => {
       this.#mountFailure = { cause };
       return null;
     });
@@ -216,8 +246,8 @@ export class Term {
     this.#starts += 1;
     this.#isListening = false;
     const command = workplace.start({
-      onStart: () => {
-        this.#isRunning = true;
+      onStart: (pid) => {
+        this.#pid = pid;
         report({ kind: "started" });
       },
       onListening: () => {
@@ -241,7 +271,7 @@ export class Term {
     };
     this.#leaving.signal.addEventListener("abort", onLeaving);
     this.#status = await ended;
-    this.#isRunning = false;
+    this.#pid = null;
     this.#leaving.signal.removeEventListener("abort", onLeaving);
     await settled;
     // If the keeper has killed it, it has not failed.
@@ -279,9 +309,12 @@ export class Term {
   }
 
   #amend(amendment: Amendment): Promise<void> {
+    return this.#commit((run) => amendTenure(run, this.#epoch, amendment));
+  }
+
+  #commit(work: (run: Run) => void): Promise<void> {
     const { clock, connection } = this.#ports;
-    const ports = { clock, connection, signal: this.signal };
-    return commitAsOwner(ports, (run) => amendTenure(run, this.#epoch, amendment));
+    return commitAsOwner({ clock, connection, signal: this.signal }, work);
   }
 }
 

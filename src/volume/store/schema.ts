@@ -2,7 +2,9 @@
 import type { Row, Run } from "./connection.js";
 import { ROOT } from "./records.js";
 
-const FORMAT = 1;
+/** A volume is created in this format, which every release can read, and is upgraded once all members allow it (V7). */
+const FIRST_FORMAT = 1;
+export const NEWEST_FORMAT = 2;
 /** "SynV", in the header of the SQLite file, where it tells a volume from an ordinary database without a query. */
 export const VOLUME_APPLICATION_ID = 0x53796e56;
 
@@ -24,6 +26,9 @@ const DEFINITIONS = [
   "CREATE TABLE volume_chunks (key INTEGER PRIMARY KEY, bytes BLOB) STRICT",
 ];
 
+/** Each column is null until it is first written. Adding one rewrites no row, however large the volume is. */
+const ADDED_IN_FORMAT_2 = ["volume_head ADD COLUMN hostname TEXT"];
+
 export const IDENTIFICATION =
   "SELECT application_id, (SELECT count(*) FROM sqlite_schema) FROM pragma_application_id";
 
@@ -41,14 +46,24 @@ export function isVolume([row]: readonly Row[]): boolean {
 }
 
 export function checkFormat(format: number): void {
-  if (format === FORMAT) return;
+  if (format >= FIRST_FORMAT && format <= NEWEST_FORMAT) return;
   throw new NotAVolume(
-    `the volume has format ${format}, but this version supports ${FORMAT}: start a version that supports it`,
+    `the volume has format ${format}, but this version supports up to ${NEWEST_FORMAT}: start a version that supports it`,
   );
 }
 
 /** The caller adds the root directory. */
 export function createTables(run: Run): void {
   for (const sql of DEFINITIONS) run(sql);
-  run("INSERT INTO volume_head (format, epoch, failures, last_inode) VALUES (?, 0, 0, ?)", FORMAT, ROOT);
+  run(
+    "INSERT INTO volume_head (format, epoch, failures, last_inode) VALUES (?, 0, 0, ?)",
+    FIRST_FORMAT,
+    ROOT,
+  );
+}
+
+/** The volume must have the first format. */
+export function upgradeTables(run: Run): void {
+  for (const change of ADDED_IN_FORMAT_2) run(`ALTER TABLE ${change}`);
+  run("UPDATE volume_head SET format = ?", NEWEST_FORMAT);
 }

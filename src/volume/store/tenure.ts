@@ -7,6 +7,8 @@ import { checkFormat, IDENTIFICATION, isVolume } from "./schema.js";
 export const ANYONE = 0;
 
 export interface Tenure {
+  /** That of the tables. */
+  readonly format: number;
   readonly epoch: number;
   /** Names the one attempt of one process that has won this epoch. */
   readonly claim: string;
@@ -43,6 +45,7 @@ export async function readTenureAgain(connection: Connection): Promise<Tenure> {
   const [format, epoch, claim, member, relayPort, timeoutMs, successor, failures] = row!;
   checkFormat(Number(format));
   return {
+    format: Number(format),
     epoch: Number(epoch),
     claim: String(claim),
     member: Number(member),

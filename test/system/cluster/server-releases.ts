@@ -19,7 +19,7 @@ export function released(name: keyof typeof RELEASES): Release {
 }
 
 /** The protocol version that the data directory of member `i` names. */
-export function versionOf(cluster: RealCluster, i: number): number {
+export function versionOf(cluster: Pick<RealCluster, "dataDir">, i: number): number {
   const [line] = readFileSync(join(cluster.dataDir(i), "identity"), "utf8").split("\n");
   return (JSON.parse(line!) as { version: number }).version;
 }

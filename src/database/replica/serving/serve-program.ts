@@ -110,6 +110,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     ...sync.calls,
     ...administered.agent,
     applicationId: () => applicationIdOf(context),
+    rosterVersion: () => replica.roster?.version ?? 0,
     async askSupervisor(member, question) {
       const { id, connected } = replica.status();
       if (member !== id && !connected.includes(member)) return null;

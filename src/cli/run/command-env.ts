@@ -1,0 +1,64 @@
+// Reads `--command-env`, the variables that only the command gets (M12).
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { statSync } from "node:fs";
+import { buffer, text } from "node:stream/consumers";
+import type { Given } from "../daemon/settings.js";
+import { UsageError } from "../failures.js";
+import type { User } from "./keeper-messages.js";
+import { ANYONE_BUT_ROOT, canRedirect } from "./path-owners.js";
+import { isInside } from "./places.js";
+import { BadVariables, parseVariables } from "./variables-file.js";
+
+const MAX_BYTES = 1 << 20;
+const READ_TIMEOUT_MS = 10_000;
+
+/** `file` is absolute. Rejects with `UsageError`. */
+export async function readCommandEnv(
+  { text: file, source }: Given,
+  volume: string,
+  user: User | null,
+): Promise<Record<string, string>> {
+  const refusal = (problem: string): UsageError => new UsageError(`${source}: ${file}: ${problem}`);
+  if (isInside(file, volume))
+    throw refusal("it is inside the volume, where a standby cannot check it: move it out, to every machine");
+  // Otherwise that user could put a link to any file of root there, and would get its content.
+  const reader = canRedirect(file, ANYONE_BUT_ROOT) ? user : null;
+  const bytes = await readAs(reader, file).catch(({ message }: Error) => {
+    const advice =
+      reader === null ? "" : ". It is read as the command's user, because not only root can change its path";
+    throw refusal(`it cannot be read (${message})${advice}`);
+  });
+  if (!statSync(file).isFile()) throw refusal("it must be a regular file, because it is read at each start");
+  if (bytes.length > MAX_BYTES) throw refusal("it is larger than 1 MiB: give the file with the variables");
+  let variables: Map<string, string>;
+  try {
+    variables = parseVariables(bytes);
+  } catch (error) {
+    throw error instanceof BadVariables ? refusal(error.message) : error;
+  }
+  const secret = process.env.SYNOD_PEER_SECRET;
+  if (secret && variables.get("SYNOD_PEER_SECRET") === secret)
+    throw refusal("it has the secret of this cluster: give the command a file with only its own variables");
+  return Object.fromEntries(variables);
+}
+
+/** In another process, which can be another user's, and can be killed if the file turns out to be a pipe. */
+async function readAs(user: User | null, file: string): Promise<Buffer> {
+  const child = spawn("head", ["-c", String(MAX_BYTES + 1), "--", file], {
+    ...user,
+    env: { PATH: process.env.PATH },
+    cwd: "/",
+    stdio: ["ignore", "pipe", "pipe"],
+    detached: true,
+    timeout: READ_TIMEOUT_MS,
+    killSignal: "SIGKILL",
+  });
+  const [bytes, complaint, [status]] = await Promise.all([
+    buffer(child.stdout),
+    text(child.stderr),
+    once(child, "exit"),
+  ]);
+  if (status !== 0) throw new Error(complaint.trim().split(": ").at(-1) || "it does not end");
+  return bytes;
+}

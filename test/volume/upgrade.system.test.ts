@@ -1,0 +1,45 @@
+// A rolling upgrade of three supervisors, while clients write through each of them.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
+import { PROGRAM } from "../support/checkout.js";
+import { earlierRelease, PREVIOUS_RELEASE } from "../system/cluster/earlier-release.js";
+import { versionOf } from "../system/cluster/server-releases.js";
+import { HOSTS } from "./hosts.js";
+import { SQLITE_PROGRAM } from "./sqlite-program.js";
+import { keepsConfirmedWrites } from "./survival.js";
+
+test("supervisors of the previous release are replaced one by one, and take turns with new ones as the owner", () => {
+  const previous = earlierRelease(PREVIOUS_RELEASE);
+  return keepsConfirmedWrites(SQLITE_PROGRAM, async (hosts, untilMoreAreConfirmed) => {
+    // Through every host, so that each release relays to the other.
+    const untilAllServe = () => Promise.all(HOSTS.map(untilMoreAreConfirmed));
+    const switchOver = async (host: number): Promise<void> => {
+      await hosts.switchOver(host);
+      await untilAllServe();
+    };
+    const upgrade = async (host: number): Promise<void> => {
+      assert.equal(await hosts.supervisor(host).stop("SIGTERM"), 0, hosts.logs);
+      hosts.start(host);
+      await hosts.untilSound();
+    };
+
+    hosts.program = previous;
+    for (const host of HOSTS) hosts.start(host);
+    await hosts.untilSound();
+    await untilAllServe();
+    const last = await hosts.owner();
+    const [first, second] = HOSTS.filter((host) => host !== last) as [number, number];
+
+    hosts.program = PROGRAM;
+    await upgrade(first);
+    await untilAllServe();
+    await switchOver(first);
+    await upgrade(second);
+    await switchOver(last);
+    await upgrade(last);
+    await hosts.until(() => HOSTS.every((host) => versionOf(hosts, host) === PROTOCOL_VERSION));
+    await untilAllServe();
+    assert.match(hosts.supervisor(first).output, /has not recorded a host name/);
+  });
+});
