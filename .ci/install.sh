@@ -27,7 +27,7 @@ apt_install() (
     printf '#!/bin/sh\nexit 101\n' >"$policy"
     chmod +x "$policy"
   fi
-  DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends "$@"
+  DEBIAN_FRONTEND=noninteractive apt-get install -y -o DPkg::Lock::Timeout=300 --no-install-recommends "$@"
 )
 
 # install_needs NEED...: installs a C compiler, curl and openssl, which many tests use, and calls `need_NEED` for each.
