@@ -171,3 +171,40 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.job }} has missed two backups. The logs of its members say why."
+
+      # The rest is for `synod run`.
+      - alert: SynodCommandDown
+        expr: >-
+          max by (job) (synod_volume_command_running{job=~".*synod.*"}) == 0
+          unless max by (job) (synod_volume_command_stopped{job=~".*synod.*"}) == 1
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: "No machine of {{ $labels.job }} runs its command."
+
+      - alert: SynodCommandStopped
+        expr: max by (job) (synod_volume_command_stopped{job=~".*synod.*"}) == 1
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "The command of {{ $labels.job }} is still stopped. start-command starts it."
+
+      - alert: SynodCommandRestarts
+        expr: sum by (job) (increase(synod_volume_command_restarts_total{job=~".*synod.*"}[15m])) > 2
+        labels: { severity: warning }
+        annotations:
+          summary: "The command of {{ $labels.job }} keeps restarting."
+
+      - alert: SynodCannotOwn
+        expr: synod_volume_reasons_against_owning{job=~".*synod.*"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} is unfit to own its volume. Its alarms say why."
+
+      - alert: SynodCannotServe
+        expr: synod_volume_reasons_against_serving{job=~".*synod.*"} > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot pass its clients on to the command. Its alarms say why."

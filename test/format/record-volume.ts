@@ -12,6 +12,7 @@ import { VOLUME_SIZES } from "../../src/volume/files/sizes.js";
 import type { Connection } from "../../src/volume/store/connection.js";
 import { connectionTo } from "../../src/volume/store/database-connection.js";
 import { amendTenure, readTenureAgain } from "../../src/volume/store/tenure.js";
+import { recordSurroundings } from "../../src/volume/store/upgrade.js";
 import { ROOT } from "../support/checkout.js";
 import { startSynod } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
@@ -93,7 +94,7 @@ async function leaveSnapshot(dataDir: string): Promise<void> {
 /**
  * An owner that dies after it has truncated a file and extended it again, and before it has deleted the old chunks.
  * Under a supervisor, that takes a very large file and luck, so this one runs here, with tiny steps. Its record also
- * has a relay port and failures, which a lone supervisor never writes.
+ * has a relay port, failures and a stop in another cluster, which a lone supervisor never writes.
  */
 async function interruptTruncation(connection: Connection, inode: number): Promise<void> {
   const last = await readTenureAgain(connection);
@@ -113,6 +114,7 @@ async function interruptTruncation(connection: Connection, inode: number): Promi
   await files.sync();
   over.abort();
   await connection.transact((run) => amendTenure(run, claim.epoch, { failures: 2 }));
+  await connection.transact((run) => recordSurroundings(run, claim.epoch, { stoppedIn: "0".repeat(16) }));
 }
 
 async function interruptImport(dataDir: string): Promise<void> {

@@ -333,3 +333,62 @@ tests:
         exp_alerts:
           - exp_labels: { job: synod, severity: warning }
             exp_annotations: { summary: "synod has missed two backups. The logs of its members say why." }
+
+  - interval: 1m
+    input_series:
+      - { series: 'synod_volume_command_running{job="synod", instance="a"}', values: 0x30 }
+      - { series: 'synod_volume_command_stopped{job="synod", instance="a"}', values: 0x30 }
+      - { series: 'synod_volume_command_running{job="synod-well", instance="b"}', values: 0x30 }
+      - { series: 'synod_volume_command_running{job="synod-well", instance="c"}', values: 1x30 }
+      - { series: 'synod_volume_command_running{job="synod-stopped", instance="d"}', values: 0x30 }
+      - { series: 'synod_volume_command_stopped{job="synod-stopped", instance="d"}', values: 1x30 }
+    alert_rule_test:
+      - alertname: SynodCommandDown
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: critical }
+            exp_annotations: { summary: "No machine of synod runs its command." }
+
+  - interval: 1m
+    input_series:
+      - { series: 'synod_volume_command_stopped{job="synod", instance="a"}', values: 1x30 }
+      - { series: 'synod_volume_command_stopped{job="synod-briefly", instance="b"}', values: 0x15 1x15 }
+    alert_rule_test:
+      - alertname: SynodCommandStopped
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: warning }
+            exp_annotations: { summary: "The command of synod is still stopped. start-command starts it." }
+
+  - interval: 1m
+    input_series:
+      - { series: 'synod_volume_command_restarts_total{job="synod", instance="a"}', values: 0+1x30 }
+      - { series: 'synod_volume_command_restarts_total{job="synod-once", instance="b"}', values: 0x15 1x15 }
+    alert_rule_test:
+      - alertname: SynodCommandRestarts
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, severity: warning }
+            exp_annotations: { summary: "The command of synod keeps restarting." }
+
+  - interval: 1m
+    input_series:
+      - { series: 'synod_volume_reasons_against_owning{job="synod", instance="a"}', values: 2x30 }
+      - { series: 'synod_volume_reasons_against_owning{job="synod", instance="b"}', values: 0x30 }
+    alert_rule_test:
+      - alertname: SynodCannotOwn
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, instance: a, severity: warning }
+            exp_annotations: { summary: "a is unfit to own its volume. Its alarms say why." }
+
+  - interval: 1m
+    input_series:
+      - { series: 'synod_volume_reasons_against_serving{job="synod", instance="a"}', values: 1x30 }
+      - { series: 'synod_volume_reasons_against_serving{job="synod", instance="b"}', values: 0x30 }
+    alert_rule_test:
+      - alertname: SynodCannotServe
+        eval_time: 20m
+        exp_alerts:
+          - exp_labels: { job: synod, instance: a, severity: warning }
+            exp_annotations: { summary: "a cannot pass its clients on to the command. Its alarms say why." }

@@ -31,6 +31,7 @@ const ONLY_FOR_ETCD = [
   "ShortOfMemory",
   "RequestsFail",
 ];
+const ONLY_FOR_VOLUMES = ["CommandDown", "CommandStopped", "CommandRestarts", "CannotOwn", "CannotServe"];
 const PATIENTLY = { timeoutMs: 90_000, everyMs: 500 };
 const WRITE = "INSERT INTO t VALUES (1)";
 /** This part has its own mounts, and its own /run. */
@@ -245,6 +246,6 @@ test("the alerts and the dashboard of a database", async (t) => {
   const all = [...RULES.matchAll(/alert: Synod(\w+)/g)].map(([, name]) => name!);
   assert.deepEqual(
     all.filter((name) => !prometheus.fired.has(name)),
-    ONLY_FOR_ETCD,
+    [...ONLY_FOR_ETCD, ...ONLY_FOR_VOLUMES],
   );
 });

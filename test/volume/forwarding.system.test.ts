@@ -11,6 +11,7 @@ import { ROOT } from "../support/checkout.js";
 import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { SEED } from "../support/seeded.js";
+import { until } from "../support/until.js";
 import { conversations } from "./conversations.js";
 import { CLIENT, HOSTS, type Hosts, Port, withHosts } from "./hosts.js";
 
@@ -48,7 +49,12 @@ test("seeded conversations go the same way directly, through the owner and throu
       const { status, stdout, stderr } = await run("nsenter", hosts.on(host, ...words));
       assert.equal(status, 0, stderr);
       const ofServer = () => seenIn(hosts.supervisor(owner).lines, address);
-      await hosts.until(() => ofServer().size === scripts.length);
+      const unseen = () => scripts.filter((_, number) => !ofServer().has(number));
+      await until(
+        () => unseen().length === 0,
+        () => `the server has not finished ${JSON.stringify(unseen())} through ${address}`,
+        { timeoutMs: 45_000 },
+      );
       const client = seenIn(stdout.split("\n"), address);
       const server = ofServer();
       return scripts.map((_, number) => ({ client: client.get(number), server: server.get(number) }));

@@ -101,6 +101,13 @@ test("the command dies with its lease, its keeper or its supervisor, and a dead 
   assert.ok(!existsSync(`/proc/${orphan!.pid}`));
   await running.stop("SIGKILL");
   await gone(volume);
+  assert.ok(!isMounted(volume.path));
+  // As systemd does it.
+  const next = volume.start('echo "pids $PPID $$"; exec sleep 600', ["--failover-timeout", "2s"]);
+  const pids = (await next.line("pids ")).split(" ").slice(1).map(Number);
+  next.process.kill("SIGSTOP");
+  for (const pid of [...pids, next.pid]) process.kill(pid, "SIGKILL");
+  await next.ended;
   assert.ok(isMounted(volume.path));
   assert.match(await volume.shell("cat runs"), /^(run\n){3,}$/);
   assert.deepEqual(readdirSync(volume.path), []);
@@ -169,7 +176,6 @@ test("a connection that breaks on one side is reset on the other, also when the 
   running.process.kill("SIGKILL");
   await assert.rejects(broken, { code: "ECONNRESET" });
   await running.ended;
-  await run("umount", [volume.path]);
 });
 
 test("with --user, the command has no privileges, secrets or descriptors of the supervisor", async () => {

@@ -56,6 +56,13 @@ test("a bad value of a flag is refused at the start, with its cause", async () =
     [["--hostname", "n".repeat(65)], /up to 64/],
     [["--stop-signal", "SIGTREM"], /--stop-signal is "SIGTREM"; use a signal/],
     [["--stop-signal", "stop"], /use a signal that ends/],
+    [["--health-check", "localhost:3000/health"], /use a URL such as/],
+    [
+      ["--health-check", "http://localhost:8080/", "--forward", "0.0.0.0:8080=127.0.0.1:3000"],
+      /own port 3000/,
+    ],
+    [["--health-timeout", "5s"], /give --health-check/],
+    [["--health-check", "true", "--health-timeout", "0s"], /--health-timeout/],
     [["--cleanup", " "], /--cleanup is empty/],
     [["--keep-client-address"], /needs --forward/],
     [
@@ -94,7 +101,10 @@ test("M11: the command has the name of its first machine, which leads to loopbac
   await onMachine("first.example", volume.args("true"));
   assert.equal(await onMachine("second", volume.args(script)), "first.example first.example 127.0.0.1\n");
   assert.equal(await onMachine("second", volume.args(script, ["--hostname", "own"])), "own own 127.0.0.1\n");
-  assert.equal(await volume.shell("uname -n"), "first.example\n");
+  const killed = volume.start("uname -n; sleep 600");
+  await killed.line("first.example");
+  await killed.stop("SIGKILL");
+  assert.ok(!isMounted(volume.path), "the keeper has unmounted only in its own namespace");
 
   const imported = new LoneVolume();
   const files = join(imported.folder, "files");
@@ -182,6 +192,13 @@ test("M12: root follows another user's link only to that user's directories", as
   mkdirSync(ofRoot, 0o700);
   linkAsNobody(ofRoot, join(app, "stolen"));
   linkAsNobody("shared", join(app, "data"));
+  mkdirSync(join(ofRoot, "sub"));
+  symlinkSync(join(ofRoot, "sub"), join(app, "hop"));
+  linkAsNobody("hop/../mine", join(app, "dotted"));
+  assert.match(
+    (await asNobody("true", "--data-dir", join(app, "dotted"))).stderr,
+    /dotted is a link .* to .*of-root\/mine/,
+  );
   for (const flag of ["--volume", "--data-dir", "--backup-dir"])
     for (const path of ["stolen", "stolen/below"])
       assert.match(
@@ -200,7 +217,7 @@ test("M12: root follows another user's link only to that user's directories", as
   const flags = ["--volume", join(app, "var/data"), "--failover-timeout", "2s"];
   const { status, stderr } = await asNobody(swap, ...flags);
   await run("umount", ["--lazy", join(app, "old/data")]);
-  assert.match(stderr, /has become a link/);
+  assert.match(stderr, /var\/data is a link of user 65534/);
   assert.deepEqual([status, isMounted(ofRoot)], [1, false]);
 });
 
@@ -316,7 +333,6 @@ test("M15: the cleanup ends a container after a stuck supervisor, a dead keeper 
   await running.line("run 3");
   await running.stop("SIGKILL");
   assert.ok(!existsSync(container));
-  await run("umount", [volume.path]);
 });
 
 test("M15: a cleanup that fails or hangs keeps the command from starting", async () => {

@@ -124,7 +124,7 @@ const SEEDED = {
     what: "the files and the owners of a volume on that database, against a model",
     folders: ["verify/database", "verify/sim", "verify/volume", "verify/world"],
     load: async () => (await import("../volume/search.js")).search,
-    suites: { check: ["--seeds 1-3"], ci: ["--seeds 1-100"], nightly: [newSeeds(500)] },
+    suites: { check: ["--seeds 1-3"], ci: ["--seeds 1-200"], nightly: [newSeeds(500)] },
   },
   sqlite: {
     what: "named commands and createDatabase against plain SQLite",

@@ -21,8 +21,20 @@ export const search: Search = {
     "late-signal": { isSupervised: true, lastTrial: "stopAll", isOneSignalLate: true },
     restores: { isSupervised: true, takesBackup: true },
     "broken-release": { isSupervised: true, lastTrial: "release" },
+    death: { isSupervised: true, lastTrial: "death" },
+    flaws: { isSupervised: true, hasFlaws: true },
+    "unfit-owner": { isSupervised: true, lastTrial: "unfitOwner" },
+    "unfit-standby": { isSupervised: true, lastTrial: "unfitStandby" },
+    "all-unfit": { isSupervised: true, lastTrial: "allUnfit" },
+    "sick-machine": { isSupervised: true, lastTrial: "sickMachine", hasHealthCheck: true },
+    "slow-start": { isSupervised: true, lastTrial: "slowStart", hasHealthCheck: true },
+    unkillable: { isSupervised: true, lastTrial: "unkillable" },
+    mistyped: { isSupervised: true, lastTrial: "mistype", isUpgraded: false },
+    "moved-link": { isSupervised: true, lastTrial: "move" },
+    stopped: { isSupervised: true, lastTrial: "stop", isUpgraded: false, takesBackup: true },
+    removal: { isSupervised: true, lastTrial: "remove" },
   },
-  fullCampaign: 100,
+  fullCampaign: 200,
   async run(seed) {
     const stage = new Stage(seed);
     const { world, faults, survival, isSupervised } = stage;

@@ -30,6 +30,17 @@ export const VOLUME_SITUATIONS = [
   "an application outlives its command until the cleanup",
   "the command has the host name of another machine",
   "a volume gets the newest format after an upgrade",
+  "an unfit owner hands over",
+  "a fit machine takes over before an unfit one",
+  "an unfit machine takes over, since all are unfit",
+  "a command that keeps hanging goes to another machine",
+  "a slow start is waited for",
+  "a process that cannot be killed is left behind",
+  "a mistyped volume is noticed",
+  "a volume whose path has moved is mounted anew",
+  "a stopped command stays so through a failover",
+  "an owner hands over before it is removed",
+  "a backup is taken while the command is stopped",
 ] as const;
 
 export type Reach = (situation: (typeof VOLUME_SITUATIONS)[number]) => void;

@@ -9,16 +9,19 @@ import { nullIfBusy } from "../../src/library/replica/calls/errors.js";
 import { answer } from "../../src/volume/fuse/answers.js";
 import { LeaseExpired } from "../../src/volume/ownership/lease.js";
 import { Peers } from "../../src/volume/ownership/peers.js";
-import type { OwnerEvent, SupervisorPorts, Surroundings } from "../../src/volume/ownership/ports.js";
+import type { OwnerEvent, SupervisorPorts } from "../../src/volume/ownership/ports.js";
 import { Supervisor } from "../../src/volume/ownership/supervisor.js";
-import { SwitchoverFailed, switchOver } from "../../src/volume/ownership/switchover.js";
-import { FAILURES_PER_TURN, QUICK_MS } from "../../src/volume/ownership/term.js";
+import { OrderFailed, switchOver } from "../../src/volume/ownership/switchover.js";
+import { FAILURES_PER_TURN, QUICK_MS } from "../../src/volume/ownership/term-state.js";
+import { ROOT } from "../../src/volume/store/records.js";
 import { NEWEST_FORMAT } from "../../src/volume/store/schema.js";
 import { EpochLost } from "../../src/volume/store/tenure.js";
+import type { Surroundings } from "../../src/volume/store/upgrade.js";
 import { untilMended } from "../database/machine-checks.js";
 import { injects, trace } from "../search/current-run.js";
 import { cutOff } from "../world/faults.js";
 import { DriftingClock } from "./drifting-clock.js";
+import { FlawedMachines, HEALTH_TIMEOUT_MS } from "./flawed-machines.js";
 import { Kernel } from "./kernel.js";
 import type { Host } from "./machines.js";
 import { type Commands, SimulatedWorkplace } from "./simulated-workplace.js";
@@ -41,15 +44,26 @@ const CANNOT_MOUNT = new Error("the mount has failed");
 
 export class SupervisedRun {
   readonly #stage: Stage;
-  readonly #commands: Commands = { running: null, latest: null, isBroken: false, starts: [] };
+  readonly #commands: Commands = {
+    running: null,
+    latest: null,
+    isBroken: false,
+    startMs: 0,
+    isStopped: false,
+    starts: [],
+  };
   readonly #supervisors = new Map<Host, Supervisor>();
   readonly #ports = new Map<Host, SupervisorPorts>();
   #runs = 0;
   #mayFailMounts = false;
   /** The latest epoch whose owner has begun to mount. */
   #mountedEpoch = 0;
+  /** The workplace that was mounted last. */
+  #mounted: SimulatedWorkplace | null = null;
   /** It is 0 unless the application runs in a container. */
   readonly #cleanupTimeoutMs: number;
+  readonly #hasHealthCheck: boolean;
+  readonly #machines: FlawedMachines;
   /** The one that the volume has recorded, once a command has got it from there. */
   #hostname: string | null = null;
   backup: Backup | null = null;
@@ -57,6 +71,16 @@ export class SupervisedRun {
   constructor(stage: Stage) {
     this.#stage = stage;
     this.#cleanupTimeoutMs = stage.dice.decide("hasCleanup", 0.3) ? CLEANUP_TIMEOUT_MS : 0;
+    this.#hasHealthCheck = stage.dice.decide("hasHealthCheck", 0.5);
+    this.#machines = new FlawedMachines({
+      stage,
+      commands: this.#commands,
+      hasHealthCheck: this.#hasHealthCheck,
+      isUpgraded: () => !stage.world.ids.some((id) => this.#isOld(id)),
+      untilRunning: (maxMs, otherwise) => this.#untilRunning(maxMs, otherwise),
+      order: (via, give) => this.#order(via, give),
+      switchOver: (via, to) => this.#switchOver(via, to),
+    });
     stage.onLaunch = (host) => {
       const { process, replica } = host.life;
       const onFailure = (error: Error): void => {
@@ -80,25 +104,38 @@ export class SupervisedRun {
     await this.#untilRunning(20_000, "starts: no command runs on a new cluster");
     this.#mayFailMounts = true;
     const backupRound = dice.decide("takesBackup", 0.25) ? dice.below(FAULTS) : -1;
+    const hasFlaws = dice.decide("hasFlaws", 0.5);
     for (let i = 0; i < FAULTS; i += 1) {
       await world.sleep(dice.pick([0, 500, 3000, 8000]));
+      if (hasFlaws && dice.chance(0.7)) {
+        await this.#machines.inflict();
+        await world.sleep(dice.pick([0, 300, 3000, 12_000]));
+      }
       await (dice.decide("aimsAtOwner", 0.6) ? this.#hitOwner() : faults.some());
       if (i === backupRound) await this.#backUp();
     }
     this.#mayFailMounts = false;
-    await untilMended(world, () => {});
+    await this.#mend();
     await this.#untilRunning(45_000, "starts: no command runs long after the last fault");
     await world.sleep(2000);
+    if (hasFlaws) await this.#machines.untilSteady();
     const trials = {
       badLink: () => this.#leavesAlone(),
       death: () => this.#failsOver(),
       release: () => this.#outlivesRelease(),
       switchover: () => this.#switchesOver(),
       stopAll: () => this.#stopsTogether(),
+      ...this.#machines.trials,
     };
     await this.#untilRunning(20_000, "starts: the command does not keep running");
     this.#checkFormat();
-    await trials[dice.choose("lastTrial", ["badLink", "death", "release", "switchover", "stopAll"])]();
+    await trials[dice.choose("lastTrial", Object.keys(trials) as (keyof typeof trials)[])]();
+  }
+
+  async #mend(): Promise<void> {
+    await untilMended(this.#stage.world, () => {});
+    await this.#machines.mend();
+    await untilMended(this.#stage.world, () => {});
   }
 
   /** V7: the standbys show the format that they have read last. */
@@ -141,9 +178,10 @@ export class SupervisedRun {
   /** Any replica may take it while the command works. It must have all that was confirmed before it has caught up. */
   async #backUp(): Promise<void> {
     const { world, dice, hosts } = this.#stage;
-    await untilMended(world, () => {});
+    await this.#mend();
     const workplace = await this.#untilRunning(45_000, "starts: no command runs long after a fault");
     await world.sleep(dice.below(1000));
+    const isStopped = dice.chance(0.3) && (await this.#machines.stop());
     const epoch = this.#mountedEpoch;
     const { synced } = workplace.program;
     const { thread, database, life } = hosts.get(dice.pick(world.holders))!;
@@ -158,23 +196,32 @@ export class SupervisedRun {
         }),
       )
       .catch((error: unknown) => (life.process.isAlive && life.replica.isOpen ? nullIfBusy(error) : null));
-    if (saved === null || this.#mountedEpoch !== epoch || this.#commands.latest !== workplace) return;
     const { history, unanswered } = workplace.program;
-    this.backup = { ...saved, past: { history: [...history], unanswered, synced } };
+    if (saved !== null && this.#mountedEpoch === epoch && this.#mounted === workplace) {
+      this.backup = { ...saved, past: { history: [...history], unanswered, synced } };
+      if (isStopped) this.#stage.reach("a backup is taken while the command is stopped");
+    }
+    await this.#mend();
+  }
+
+  async #switchOver(via: number, to: number): Promise<boolean> {
+    const { world, reach } = this.#stage;
+    const hasMoved = await this.#order(via, (ports) => switchOver(ports, world.life(to).replica.options.id));
+    if (!hasMoved) reach("a switchover is refused");
+    return hasMoved;
   }
 
   /** Resolves with false if it is refused or fails, or the machine that was asked dies. */
-  async #switchOver(via: number, to: number): Promise<boolean> {
-    const { hosts, world, reach } = this.#stage;
-    const host = hosts.get(via)!;
+  async #order(via: number, give: (ports: SupervisorPorts) => Promise<unknown>): Promise<boolean> {
+    const host = this.#stage.hosts.get(via)!;
     const ports = this.#ports.get(host);
     if (ports === undefined) return false;
     try {
-      await host.thread.call(() => switchOver(ports, world.life(to).replica.options.id));
+      await host.thread.call(() => give(ports));
       return true;
     } catch (error) {
-      if (error instanceof SwitchoverFailed) reach("a switchover is refused");
-      else if (host.life.process.isAlive && host.life.replica.isOpen) throw error;
+      if (!(error instanceof OrderFailed) && host.life.process.isAlive && host.life.replica.isOpen)
+        throw error;
       return false;
     }
   }
@@ -361,7 +408,9 @@ export class SupervisedRun {
   }
 
   #supervise(host: Host): Promise<unknown> {
-    const { dice, sizes } = this.#stage;
+    const { world, dice, sizes } = this.#stage;
+    const flaws = this.#machines.of(host.life.id);
+    const { volumePath, isMistyped } = flaws;
     const clock = new DriftingClock(host.thread, dice.pick(CLOCK_RATES));
     const failoverTimeoutMs = dice.choose("failoverTimeoutMs", [
       SHORT_TIMEOUT_MS,
@@ -377,7 +426,9 @@ export class SupervisedRun {
         failoverTimeoutMs,
         shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
         cleanupTimeoutMs: this.#cleanupTimeoutMs,
+        healthTimeoutMs: this.#hasHealthCheck ? HEALTH_TIMEOUT_MS : null,
         hostname,
+        volumePath,
         isLone: false,
         relayPort: 0,
         rootOwner: { uid: 0, gid: 0 },
@@ -387,7 +438,12 @@ export class SupervisedRun {
       connection: host.connect(),
       peers: new Peers(host.database),
       runId: `run ${this.#runs}`,
-      disk: () => ({ totalBytes: ROOMY_BYTES, freeBytes: ROOMY_BYTES }),
+      disk() {
+        if (workplace !== null && flaws.freeBytes < ROOMY_BYTES) workplace.program.isDiskFull = true;
+        return { totalBytes: ROOMY_BYTES, freeBytes: flaws.freeBytes };
+      },
+      suspendedMs: () => 0,
+      problems: () => flaws.problemsAt(world.time.now()),
       open: async (files, recorded) => {
         const term = supervisor.term!;
         if (this.#mayFailMounts && dice.chance(0.2)) throw CANNOT_MOUNT;
@@ -396,20 +452,28 @@ export class SupervisedRun {
         const found = await describeMount(kernel);
         if (this.#mountedEpoch > epoch) throw new Error("a later owner has mounted meanwhile");
         this.#checkHostname(recorded, hostname, epoch);
-        workplace = new SimulatedWorkplace(
-          this.#stage,
-          this.#commands,
+        const program = this.#successorOn(kernel, found);
+        const hasFiles = program.history[0]!.node(ROOT).entries.size > 0;
+        workplace = new SimulatedWorkplace({
+          stage: this.#stage,
+          commands: this.#commands,
           host,
           clock,
           term,
-          this.#successorOn(kernel, found),
-          this.#cleanupTimeoutMs,
-        );
+          program,
+          flaws,
+          settings: ports.settings,
+          isBeside: isMistyped,
+          isGuarded: hasFiles && recorded.path !== null,
+        });
+        this.#mounted = workplace;
         return workplace;
       },
       report: (event) => {
         if (event.kind === "tookOver") epoch = event.epoch;
         if ("cause" in event && this.#mountedEpoch <= epoch) this.#checkCause(host, event.cause);
+        if (event.kind === "besideVolume" && !isMistyped && !workplace?.hasMoved)
+          world.fail(new Error("leavesAlone: a command that uses the volume is said not to"));
         this.#note(host, event, workplace);
         if (event.kind === "released" || event.kind === "gaveUp") workplace = null;
       },
@@ -445,6 +509,8 @@ export class SupervisedRun {
     const cause = "cause" in event ? `: ${event.cause}` : "";
     trace?.(`${world.time.now().toFixed(0)}: machine ${life.id}: ${JSON.stringify(event)}${cause}`);
     if (event.kind === "tookOver" && event.waitMs > 0) reach("a successor waits for the lease to end");
+    if (event.kind === "unhealthy" && !workplace?.isHung)
+      world.fail(new Error("leavesAlone: a healthy command is stopped"));
     if (event.kind === "mountFailed") reach("a mount fails");
     if (event.kind === "gaveUp") reach("an owner gives up");
     if (event.kind === "gaveUp" && workplace?.holdsAnswers) reach("the gate holds back an answer for good");

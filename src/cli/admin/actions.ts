@@ -89,6 +89,16 @@ export const ACTIONS: readonly Action[] = [
     description: "moves the command of synod run to the member with this name or id",
     run: async (client, member) => print([await client.run("switchover", { member })]),
   },
+  {
+    name: "stop-command",
+    description: "ends the command of synod run until start-command, and keeps its volume mounted",
+    run: async (client) => print([await client.run("stop-command", {})]),
+  },
+  {
+    name: "start-command",
+    description: "starts the command of synod run again",
+    run: async (client) => print([await client.run("start-command", {})]),
+  },
 ];
 
 async function backUp(client: AdminClient, path: string): Promise<void> {

@@ -4,9 +4,11 @@ import { scrape } from "../../library/admin/admin-options.js";
 import type { Administered } from "../../library/admin/administered.js";
 import { Refusal } from "../../library/admin/commands.js";
 import { listenForAdmin } from "../../library/admin/listener.js";
+import { removeInOrder, setCommandStopped } from "../../volume/ownership/orders.js";
 import type { PeerDatabase } from "../../volume/ownership/peers.js";
 import type { SupervisorPorts } from "../../volume/ownership/ports.js";
-import { askBriefly, SwitchoverFailed, switchOver } from "../../volume/ownership/switchover.js";
+import type { Supervisor } from "../../volume/ownership/supervisor.js";
+import { askBriefly, OrderFailed, switchOver } from "../../volume/ownership/switchover.js";
 import { listenForMonitors } from "../daemon/monitor-port.js";
 import type { AllSettings } from "../daemon/settings.js";
 import { listenHost } from "../daemon/urls.js";
@@ -15,8 +17,9 @@ import type { RunPlan } from "./plan.js";
 
 export interface Supervised {
   readonly database: Administered["control"] & PeerDatabase;
-  /** It is null until the replica is ready. */
+  /** These two are null until the replica is ready. */
   ports: SupervisorPorts | null;
+  supervisor: Supervisor | null;
   isStopping: boolean;
 }
 
@@ -55,17 +58,25 @@ function administeredOf(supervised: Supervised, { logger, metrics }: Daemon): Ad
       members.map(async (member) => ({ ...member, command: (await asked.get(member.id)) ?? null })),
     );
   };
+  const order = async <T>(give: (ports: SupervisorPorts) => Promise<T>): Promise<T> => {
+    if (supervised.ports === null) throw new Refusal(503, "this replica is not ready: ask another one");
+    return give(supervised.ports).catch((error: unknown) => {
+      throw error instanceof OrderFailed ? new Refusal(409, error.message) : error;
+    });
+  };
   return {
     control: database,
     agent: { ...database.agent, survey },
     logger,
     isStopping: () => supervised.isStopping,
     metrics: () => scrape(metrics),
-    async switchOver(member) {
-      if (supervised.ports === null) throw new Refusal(503, "this replica is not ready: ask another one");
-      await switchOver(supervised.ports, member).catch((error: unknown) => {
-        throw error instanceof SwitchoverFailed ? new Refusal(409, error.message) : error;
-      });
+    volume: {
+      againstServing: () => supervised.supervisor?.judgement.againstServing ?? [],
+      switchOver: (member) => order((ports) => switchOver(ports, member)),
+      setCommandStopped: (isStopped) => order((ports) => setCommandStopped(ports, isStopped)),
+      // A replica that is not ready may be so for lack of this very removal.
+      removeInOrder: (member, remove) =>
+        supervised.ports === null ? remove() : removeInOrder(supervised.ports, member, remove),
     },
   };
 }

@@ -21,6 +21,8 @@ const SOCK_STREAM = 1;
 const TRANSPARENT = { 4: [0, 19], 6: [41, 75] } as const;
 /** Tables with low numbers are the operator's. */
 const FIRST_TABLE = 2 ** 30;
+/** Before the rules of a VPN, for example. With a fixed one, the kernel refuses to add a rule twice. */
+const PREFERENCE = 1;
 const IP_TIMEOUT_MS = 10_000;
 
 type Version = 4 | 6;
@@ -50,6 +52,7 @@ export class RoutedClientAddresses implements ClientAddresses {
     try {
       for (const version of this.#versions)
         this.socketAt({ host: version === 4 ? "127.0.0.1" : "::1", port: 0 }).destroy();
+      for (const version of this.#versions) await this.#removeRules(version);
       await this.#addRoutes();
     } catch (error) {
       throw new CommandFailed(
@@ -63,7 +66,7 @@ export class RoutedClientAddresses implements ClientAddresses {
     await this.#repairing;
     try {
       for (const version of this.#versions) {
-        await ip(version, `rule flush table ${this.#table}`);
+        await this.#removeRules(version);
         await ip(version, `route flush table ${this.#table}`);
       }
     } catch (error) {
@@ -112,13 +115,25 @@ export class RoutedClientAddresses implements ClientAddresses {
         targets.map(({ host, port }) => `from ${host} iif lo ipproto tcp sport ${port} ${table}`),
       );
       await ip(version, `route replace local default dev lo ${table}`);
-      await ip(version, `rule flush ${table}`);
-      for (const rule of rules) await ip(version, `rule add ${rule}`);
+      for (const rule of rules) await ip(version, `rule add pref ${PREFERENCE} ${rule}`, "File exists");
     }
+  }
+
+  /** One by one, because `flush` in an old `ip` ignores the table, and removes all rules of the machine. */
+  async #removeRules(version: Version): Promise<void> {
+    while (await ip(version, `rule delete pref ${PREFERENCE} table ${this.#table}`, "No such file"));
   }
 }
 
-async function ip(version: Version, words: string): Promise<void> {
+/** Resolves with false if it fails with the harmless error of the kernel. */
+async function ip(version: Version, words: string, harmless?: string): Promise<boolean> {
   const options = { cwd: "/", env: { PATH: process.env.PATH }, timeout: IP_TIMEOUT_MS };
-  await promisify(execFile)("ip", [`-${version}`, ...words.split(" ")], options);
+  try {
+    await promisify(execFile)("ip", [`-${version}`, ...words.split(" ")], options);
+    return true;
+  } catch (error) {
+    if (harmless !== undefined && (error as { readonly stderr?: string }).stderr?.includes(harmless))
+      return false;
+    throw error;
+  }
 }

@@ -1,17 +1,20 @@
 // Reads `--command-env`, the variables that only the command gets (M12).
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { statSync } from "node:fs";
 import { buffer, text } from "node:stream/consumers";
 import type { Given } from "../daemon/settings.js";
 import { UsageError } from "../failures.js";
 import type { User } from "./keeper-messages.js";
+import { asHelper } from "./own-children.js";
 import { ANYONE_BUT_ROOT, canRedirect } from "./path-owners.js";
 import { isInside } from "./places.js";
 import { BadVariables, parseVariables } from "./variables-file.js";
 
 const MAX_BYTES = 1 << 20;
 const READ_TIMEOUT_MS = 10_000;
+/** A pipe could be read only once, and the file is read at each start. */
+const READ = `if [ -e "$0" ] && [ ! -f "$0" ]; then echo "it must be a regular file" >&2; exit 1; fi
+exec head -c ${MAX_BYTES + 1} -- "$0"`;
 
 /** `file` is absolute. Rejects with `UsageError`. */
 export async function readCommandEnv(
@@ -29,7 +32,6 @@ export async function readCommandEnv(
       reader === null ? "" : ". It is read as the command's user, because not only root can change its path";
     throw refusal(`it cannot be read (${message})${advice}`);
   });
-  if (!statSync(file).isFile()) throw refusal("it must be a regular file, because it is read at each start");
   if (bytes.length > MAX_BYTES) throw refusal("it is larger than 1 MiB: give the file with the variables");
   let variables: Map<string, string>;
   try {
@@ -43,9 +45,9 @@ export async function readCommandEnv(
   return Object.fromEntries(variables);
 }
 
-/** In another process, which can be another user's, and can be killed if the file turns out to be a pipe. */
+/** In another process, which can be another user's, and can be killed if it hangs. */
 async function readAs(user: User | null, file: string): Promise<Buffer> {
-  const child = spawn("head", ["-c", String(MAX_BYTES + 1), "--", file], {
+  const child = spawn("/bin/sh", ["-c", READ, file], {
     ...user,
     env: { PATH: process.env.PATH },
     cwd: "/",
@@ -54,6 +56,7 @@ async function readAs(user: User | null, file: string): Promise<Buffer> {
     timeout: READ_TIMEOUT_MS,
     killSignal: "SIGKILL",
   });
+  asHelper(child);
   const [bytes, complaint, [status]] = await Promise.all([
     buffer(child.stdout),
     text(child.stderr),

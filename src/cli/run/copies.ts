@@ -1,5 +1,6 @@
 // `synod volume import`, and `synod snapshot extract` for the backup of a volume. Neither mounts anything.
 import { existsSync, mkdirSync, readdirSync, realpathSync, renameSync, rmSync, statSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { hostname } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { formatSize } from "../../base/byte-size.js";
@@ -7,7 +8,7 @@ import { untilCanceled } from "../../base/cancel.js";
 import { printableLine } from "../../base/printable.js";
 import { shellWord } from "../../base/shell-words.js";
 import { isForeseen } from "../../base/thrown.js";
-import { type DatabaseOptions, openDatabase } from "../../database/index.js";
+import { type DatabaseOptions, openDatabase, type ReplicatedDatabase } from "../../database/index.js";
 import { deletingAfter } from "../../library/node/backup/leftovers.js";
 import { syncDirectory } from "../../library/node/directory/file-names.js";
 import { makeDirectory } from "../../library/node/directory/make-directory.js";
@@ -29,6 +30,8 @@ import { hasData } from "../stored/data-dir-failure.js";
 import { markedAsImporting, refuseUnfinishedImport } from "./import-mark.js";
 import { moveAside } from "./places.js";
 
+const IMPORT_FOLDER = "import-work";
+
 export async function importVolume(directory: string, dataDir: string): Promise<void> {
   if (!statSync(directory).isDirectory())
     throw new CommandFailed(`${directory} is not a directory: give the folder that contains it`);
@@ -49,17 +52,10 @@ export async function importVolume(directory: string, dataDir: string): Promise<
   await makeDirectory(dataDir);
   const before = readdirSync(dataDir);
   let isOwn = false;
-  const copied = await markedAsImporting(dataDir, () =>
-    withConnection({ dataDir }, (connection) => {
-      const clock = new NodeClock();
-      const over = new AbortController();
-      const { signal } = over;
-      const giveUp = (cause: unknown): void => over.abort(cause);
-      const ports = { connection, clock, signal, giveUp, sizes: VOLUME_SIZES, disk: diskOf(dataDir, clock) };
-      isOwn = true;
-      return untilCanceled(importFiles(ports, source, hostname()), signal).finally(() => over.abort());
-    }),
-  ).catch((error: unknown) => {
+  const copied = await markedAsImporting(dataDir, () => {
+    isOwn = true;
+    return importAsRestored(source, dataDir);
+  }).catch((error: unknown) => {
     // Unless another process had the directory first, the next attempt is to find it as it was.
     for (const name of isOwn ? readdirSync(dataDir) : [])
       if (!before.includes(name)) rmSync(join(dataDir, name), { recursive: true });
@@ -70,6 +66,33 @@ export async function importVolume(directory: string, dataDir: string): Promise<
   console.log(
     `Start synod run here with --data-dir ${shellWord(dataDir)}, and on the other machines with empty data directories.`,
   );
+}
+
+/**
+ * The files go into a database of their own, whose backup is then restored. So the new replica waits until the others
+ * have answered, as every restored one does, and cannot replace newer files of a machine that is away (M19).
+ */
+async function importAsRestored(source: string, dataDir: string): Promise<Copied> {
+  const work = join(dataDir, IMPORT_FOLDER);
+  const backup = join(work, "backup");
+  const firstDataDir = join(work, "database");
+  mkdirSync(work, 0o700);
+  const copied = await withConnection({ dataDir: firstDataDir }, async (connection, database) => {
+    const clock = new NodeClock();
+    const over = new AbortController();
+    const { signal } = over;
+    const giveUp = (cause: unknown): void => over.abort(cause);
+    const ports = { connection, clock, signal, giveUp, sizes: VOLUME_SIZES, disk: diskOf(dataDir, clock) };
+    const result = await untilCanceled(importFiles(ports, source, hostname()), signal).finally(() =>
+      over.abort(),
+    );
+    await writeFile(backup, (await database.snapshot()).pieces);
+    return result;
+  });
+  rmSync(firstDataDir, { recursive: true });
+  await withConnection({ dataDir, restore: backup }, async () => {});
+  rmSync(work, { recursive: true });
+  return copied;
 }
 
 /** The directory gets its name only when it is complete. The database is opened beside it, where there is room. */
@@ -92,7 +115,7 @@ export async function extractVolume(backup: string, directory: string): Promise<
 
 async function withConnection<T>(
   options: DatabaseOptions,
-  use: (connection: Connection) => Promise<T>,
+  use: (connection: Connection, database: ReplicatedDatabase) => Promise<T>,
 ): Promise<T> {
   const database = openDatabase(options);
   database.on(
@@ -101,7 +124,7 @@ async function withConnection<T>(
   );
   try {
     await database.ready();
-    return await use(connectionTo(database));
+    return await use(connectionTo(database), database);
   } catch (error) {
     if (error instanceof FileError)
       throw new CommandFailed(

@@ -4,10 +4,12 @@ import { readdirSync, readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { codeOf } from "../../volume/store/connection.js";
 import type { CallC } from "../daemon/c-library.js";
+import { isHelper } from "./own-children.js";
 
 const PR_SET_CHILD_SUBREAPER = 36;
 const WNOHANG = 1;
-const POLL_MS = 5;
+const FIRST_POLL_MS = 2;
+const MAX_POLL_MS = 100;
 const GRACEFUL_POLL_MS = 25;
 /** The process has ended, or is another user's. */
 const OUT_OF_REACH: readonly unknown[] = ["ENOENT", "ESRCH", "EPERM", "EACCES"];
@@ -72,7 +74,7 @@ export function commandOf(keeper: number): Roots {
  */
 export function laterChildren(): Roots {
   const sessions = new Set(treesOf(({ pid }) => pid === process.pid).map(({ session }) => session));
-  return ({ parent, session }) => parent === process.pid && !sessions.has(session);
+  return ({ pid, parent, session }) => parent === process.pid && !sessions.has(session) && !isHelper(pid);
 }
 
 /** When it returns, none of them can begin another system call. */
@@ -90,10 +92,13 @@ export function killTrees(isRoot: Roots): void {
   }
 }
 
-/** Collects the adopted children that have ended. Node.js must not be waiting for any child in another session. */
+/** Collects the adopted children that have ended. No keeper may be running. */
 export function reapOrphans(call: CallC): void {
   const own = processOf(process.pid)!.session;
-  new Descendants(call, ({ parent, session }) => parent === process.pid && session !== own).reap();
+  new Descendants(
+    call,
+    ({ pid, parent, session }) => parent === process.pid && session !== own && !isHelper(pid),
+  ).reap();
 }
 
 /** Trees whose roots are children of this process. */
@@ -113,6 +118,10 @@ export class Descendants {
     killTrees(this.#isRoot);
   }
 
+  get pids(): number[] {
+    return treesOf(this.#isRoot).flatMap(({ pid, isZombie }) => (isZombie ? [] : [pid]));
+  }
+
   /** Asks them to end, and resolves when all are gone, which may take a `kill`. */
   async terminate(signal: NodeJS.Signals): Promise<void> {
     for (const { pid } of treesOf(this.#isRoot)) orNullIfOutOfReach(() => process.kill(pid, signal));
@@ -128,11 +137,12 @@ export class Descendants {
     return found.length > 0;
   }
 
-  /** Kills them, and resolves when all are gone, with their locks and ports. */
-  async end(): Promise<void> {
-    while (this.reap()) {
+  /** Kills them, and resolves when all are gone, with their locks and ports, or after `timeoutMs`. */
+  async end(timeoutMs = Number.POSITIVE_INFINITY): Promise<void> {
+    const deadline = performance.now() + timeoutMs;
+    for (let pauseMs = FIRST_POLL_MS; this.reap() && performance.now() < deadline; pauseMs *= 2) {
       this.kill();
-      await sleep(POLL_MS);
+      await sleep(Math.min(pauseMs, MAX_POLL_MS));
     }
   }
 }

@@ -12,6 +12,7 @@ import type { Step } from "./places.js";
 
 const DEVICE = "/dev/fuse";
 const HELPER = "fusermount3";
+const HELPER_TIMEOUT_MS = 10_000;
 /** The kernel checks permissions. */
 const OPTIONS = "default_permissions";
 const REMEDY = `load FUSE with "modprobe fuse", or give a container --device ${DEVICE}, --cap-add SYS_ADMIN and --security-opt apparmor=unconfined`;
@@ -54,12 +55,12 @@ export function mountDevice(call: CallC, { path, steps, commandUid }: MountPoint
   const objection = objectionToLinks(steps, commandUid);
   if (objection !== null) throw new MountFailed(`--volume: ${objection}`);
   try {
-    if (isRoot()) return withDirectory(path, (pinned) => mountAsRoot(call, path, pinned));
+    if (isRoot()) return withDirectory(path, (pinned) => mountAsRoot(call, path, pinned), { creates: true });
     mkdirSync(path, { recursive: true });
   } catch (error) {
     if (error instanceof MountFailed) throw error;
     throw new MountFailed(
-      `--volume must be a directory that this user may create or write (${codeOf(error)} for ${path}). If a part of that path has become a link, check it, and restart this supervisor`,
+      `--volume must be a directory that this user may create or write (${codeOf(error)} for ${path})`,
     );
   }
   return mountWithHelper(call, path);
@@ -72,13 +73,23 @@ export function removeDeadMounts(call: CallC, path: string): void {
     pid !== null && (pid === process.pid || !hasDevice(pid));
     pid = volumeAt(path)
   ) {
-    // Programs that still use it do not keep it there, and get ENOTCONN.
-    if (isRoot())
-      withDirectory(dirname(path), (parent) =>
-        call("umount2", cString(`${parent}/${basename(path)}`), MNT_DETACH | UMOUNT_NOFOLLOW),
-      );
-    else runHelper(["-u", "-z"], path);
+    try {
+      detach(call, path);
+    } catch (error) {
+      // The keeper of that supervisor may have been quicker.
+      if (volumeAt(path) === pid)
+        throw new MountFailed(`the dead mount at ${path} cannot be removed: ${messageOf(error)}`);
+    }
   }
+}
+
+/** Programs that still use it do not keep it there, and get ENOTCONN. */
+function detach(call: CallC, path: string): void {
+  if (!isRoot()) runHelper(["-u", "-z"], path);
+  else
+    withDirectory(dirname(path), (parent) =>
+      call("umount2", cString(`${parent}/${basename(path)}`), MNT_DETACH | UMOUNT_NOFOLLOW),
+    );
 }
 
 /** A later process may have the id of the supervisor. One that cannot be examined counts as alive. */
@@ -133,6 +144,8 @@ function runHelper(flags: readonly string[], path: string, socket?: number): voi
     stdio: ["ignore", "ignore", "pipe", socket ?? "ignore"],
     env: { PATH: process.env.PATH, _FUSE_COMMFD: "3" },
     encoding: "utf8",
+    timeout: HELPER_TIMEOUT_MS,
+    killSignal: "SIGKILL",
   });
   if (error !== undefined)
     throw new MountFailed(

@@ -1,6 +1,6 @@
 // Gives the command a host name that is not its machine's (M11). The keeper moves into namespaces of its own, which the
 // command inherits, and in which that name resolves to loopback.
-import { chmodSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { messageOf } from "../../base/thrown.js";
@@ -10,6 +10,7 @@ import type { Launch } from "./keeper-messages.js";
 
 const HOSTS = "/etc/hosts";
 /** Linux's values. */
+const CLONE_FS = 0x200;
 const CLONE_NEWNS = 0x2_0000;
 const CLONE_NEWUTS = 0x400_0000;
 const MountFlag = { bind: 0x1000n, recursive: 0x4000n, slave: 0x8_0000n };
@@ -33,6 +34,8 @@ export class HostnameSpace {
   readonly #machine = hostname();
   #hasEntered = false;
   #hasOwnHosts = false;
+  /** The descriptor of the machine's mount namespace, once this process has left that. */
+  #machineMounts: number | null = null;
 
   constructor(call: CallC) {
     this.#call = call;
@@ -61,6 +64,14 @@ export class HostnameSpace {
     }
   }
 
+  /** Afterwards, an unmount is one for the whole machine again. */
+  returnToMachine(): void {
+    if (this.#machineMounts === null) return;
+    // A thread that has started since shares its root directory with this one, which the kernel would refuse.
+    this.#call("unshare", CLONE_FS);
+    this.#call("setns", this.#machineMounts, CLONE_NEWNS);
+  }
+
   /** Namespaces belong to a thread, and this is the one that starts the command. */
   #enter(name: string): void {
     if (this.#hasEntered) return;
@@ -73,11 +84,13 @@ export class HostnameSpace {
   #replaceHosts(name: string): void {
     const call = this.#call;
     if (this.#hasOwnHosts) this.#uncoverHosts();
-    else {
+    else if (this.#machineMounts === null) {
+      const machineMounts = openSync("/proc/self/ns/mnt", "r");
       call("unshare", CLONE_NEWNS);
-      // The machine's later mounts arrive here, and none of these leaves.
-      call("mount", 0n, cString("/"), 0n, MountFlag.recursive | MountFlag.slave, 0n);
+      this.#machineMounts = machineMounts;
     }
+    // The machine's later mounts arrive here, and none of these leaves.
+    call("mount", 0n, cString("/"), 0n, MountFlag.recursive | MountFlag.slave, 0n);
     const folder = mkdtempSync(join(tmpdir(), "synod-hosts-"));
     try {
       const copy = join(folder, "hosts");

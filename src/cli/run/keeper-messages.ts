@@ -8,7 +8,7 @@ export interface User {
 export interface Launch {
   readonly file: string;
   readonly args: readonly string[];
-  /** The command enters it by its path, which leads into the mount if it is in the volume. */
+  /** Without links. The command enters it by its path, which leads into the mount if it is in the volume. */
   readonly cwd: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Without `--user`, it is null. */
@@ -23,7 +23,6 @@ export interface Start {
   /** Null leaves the command the name of this machine (M11). */
   readonly hostname: string | null;
   readonly stopSignal: NodeJS.Signals;
-  readonly volume: string;
 }
 
 /** The exit statuses with which a shell reports a command that it cannot start. */
@@ -31,20 +30,21 @@ export const NOT_RUNNABLE = 126;
 export const NOT_FOUND = 127;
 
 export type ToKeeper =
+  /** It comes first. */
+  | { readonly kind: "mounted"; readonly path: string }
   | { readonly kind: "keepUntil"; readonly machineMs: number }
   | { readonly kind: "start"; readonly start: Start }
   | { readonly kind: "signal"; readonly name: NodeJS.Signals }
+  | { readonly kind: "check"; readonly line: string; readonly timeoutMs: number }
   | { readonly kind: "terminate" }
   | { readonly kind: "kill" };
 
 /** After `ended`, no descendant of the command is left. `problem` says why it could not be started. */
 export type FromKeeper =
   | { readonly kind: "started"; readonly pid: number }
+  | { readonly kind: "checked"; readonly problem: string | null }
+  /** The command's first process has ended. */
+  | { readonly kind: "exited"; readonly status: number }
   | { readonly kind: "ended"; readonly status: number; readonly problem?: string }
   /** `isLasting`: every run on this machine will have it. */
   | { readonly kind: "warning"; readonly text: string; readonly isLasting: boolean };
-
-/** A monotonic clock that all processes of the machine share. */
-export function machineNow(): number {
-  return Number(process.hrtime.bigint() / 1_000_000n);
-}

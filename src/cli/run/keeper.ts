@@ -4,19 +4,18 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { messageOf } from "../../base/thrown.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { openCLibrary } from "../daemon/c-library.js";
-import { runCleanup } from "./cleanup.js";
-import { adoptOrphans, commandOf, Descendants } from "./descendants.js";
+import { adoptOrphans, commandOf, Descendants, killTrees } from "./descendants.js";
+import { removeDeadMounts } from "./device.js";
 import { HostnameSpace } from "./hostname.js";
-import {
-  type FromKeeper,
-  machineNow,
-  NOT_FOUND,
-  NOT_RUNNABLE,
-  type Start,
-  type ToKeeper,
-} from "./keeper-messages.js";
+import { type FromKeeper, NOT_FOUND, NOT_RUNNABLE, type Start, type ToKeeper } from "./keeper-messages.js";
+import { machineNow } from "./machine-clock.js";
 import { keepFlushing } from "./mapped-files.js";
+import { withDirectory } from "./path-owners.js";
+import { runCleanup, runHealthCheck } from "./shell-lines.js";
 import { PASSED_SIGNALS, statusOfSignal } from "./signals.js";
+
+/** A timer stands still while the machine is suspended, so the lease is looked at this often. */
+const LEASE_CHECK_MS = 200;
 
 interface Run extends Start {
   /** Null once its first process has ended. */
@@ -34,6 +33,7 @@ for (const signal of ["SIGINT", "SIGTERM", ...PASSED_SIGNALS]) process.on(signal
 const clock = new NodeClock();
 const call = await openCLibrary();
 let run: Run | null = null;
+let volume = "";
 let leaseEnd = 0;
 let timer: unknown;
 const descendants = new Descendants(call, commandOf(process.pid), () => run?.child?.pid);
@@ -49,7 +49,7 @@ function start(given: Start): void {
   const { file, args, cwd, user } = given.launch;
   const { env, problem } = hostnames.prepare(given.hostname, given.launch.env);
   if (problem !== null) tell({ kind: "warning", text: problem, isLasting: true });
-  if (machineNow() >= leaseEnd) {
+  if (machineNow(call) >= leaseEnd) {
     tell({ kind: "ended", status: statusOfSignal("SIGKILL") });
     return;
   }
@@ -58,29 +58,37 @@ function start(given: Start): void {
   let child: ChildProcess;
   try {
     // The user changes before the program is looked for or loaded, so root never has the command's variables (M12).
-    child = spawn(file, args, { cwd, env, ...user, stdio: "inherit", detached: true });
+    // But root enters the directory, so no link may have come into its path since the supervisor has checked that.
+    child = withDirectory(cwd, (pinned) =>
+      spawn(file, args, { cwd: pinned, env, ...user, stdio: "inherit", detached: true }),
+    );
   } catch (error) {
-    onError(error as Error);
+    const { code } = error as NodeJS.ErrnoException;
+    const advice =
+      code === "ENOTDIR" ? ": --chdir must be a directory, and cannot follow a link inside the volume" : "";
+    tell({ kind: "ended", status: NOT_RUNNABLE, problem: `${code} for ${file} in ${cwd}${advice}` });
     return;
   }
-  const own: Run = { ...given, child, isTerminating: false, cleaned: null };
+  const own: Run = { ...given, launch: { ...given.launch, env }, child, isTerminating: false, cleaned: null };
   const over = new AbortController();
   run = own;
   child.on("error", onError);
   child.once("spawn", () => {
     tell({ kind: "started", pid: child.pid! });
-    keepFlushing(call, given.volume, over.signal).catch((error: unknown) => {
+    keepFlushing(call, volume, over.signal).catch((error: unknown) => {
       const text = `changes of mapped files are committed only when the command syncs them: ${messageOf(error)}`;
       tell({ kind: "warning", text, isLasting: true });
     });
   });
   child.once("exit", async (code, signal) => {
+    const status = code ?? statusOfSignal(signal!);
     own.child = null;
+    tell({ kind: "exited", status });
     // The shell of `npm start` dies of the signal without passing it on to the application.
     if (own.isTerminating) await descendants.terminate(own.stopSignal);
     await end();
     over.abort();
-    tell({ kind: "ended", status: code ?? statusOfSignal(signal!) });
+    tell({ kind: "ended", status });
   });
 }
 
@@ -100,11 +108,30 @@ async function end(): Promise<void> {
 
 async function exit(): Promise<never> {
   await end();
+  // A health check may be left.
+  killTrees(({ parent }) => parent === process.pid);
+  // M21: a service manager could not start the next supervisor in a dead mount. A living one has unmounted.
+  hostnames.returnToMachine();
+  removeDeadMounts(call, volume);
   process.exit(0);
+}
+
+function watchLease(): void {
+  const leftMs = leaseEnd - machineNow(call);
+  clock.cancel(timer);
+  if (leftMs <= 0) kill();
+  else timer = clock.at(clock.now() + Math.min(leftMs, LEASE_CHECK_MS), watchLease);
 }
 
 process.on("message", (message: ToKeeper) => {
   switch (message.kind) {
+    case "mounted":
+      volume = message.path;
+      return;
+    case "check":
+      return void runHealthCheck(message.line, run!.launch, message.timeoutMs).then((problem) =>
+        tell({ kind: "checked", problem }),
+      );
     case "start":
       return start(message.start);
     case "signal":
@@ -117,8 +144,7 @@ process.on("message", (message: ToKeeper) => {
       return kill();
     case "keepUntil":
       leaseEnd = message.machineMs;
-      clock.cancel(timer);
-      timer = clock.at(clock.now() + leaseEnd - machineNow(), kill);
+      return watchLease();
   }
 });
 process.on("SIGCHLD", () => descendants.reap());

@@ -1,14 +1,12 @@
 // How the user's command is started: as whom, where, and with which variables.
 import { spawnSync } from "node:child_process";
-import { accessSync, constants, statSync } from "node:fs";
-import { delimiter, join, resolve } from "node:path";
-import { printableLine } from "../../base/printable.js";
+import { isAbsolute, resolve } from "node:path";
 import type { AllSettings, Given } from "../daemon/settings.js";
-import { CommandFailed, UsageError } from "../failures.js";
+import { UsageError } from "../failures.js";
 import { readCommandEnv } from "./command-env.js";
-import { type Launch, NOT_FOUND, NOT_RUNNABLE } from "./keeper-messages.js";
+import type { Launch } from "./keeper-messages.js";
 import { isRoot, objectionToLinks } from "./path-owners.js";
-import { isInside, pathOutside, stepsTo } from "./places.js";
+import { endOf, isInside, pathOutside, realPlace, stepsTo } from "./places.js";
 
 /** The cluster's settings, with its secret and tokens, and the socket that speaks for this service. */
 const OF_SUPERVISOR = /^(?:SYNOD_|NOTIFY_SOCKET$)/;
@@ -19,7 +17,7 @@ const OF_BUCKET =
 const LOADING_VARIABLES = ["NODE_OPTIONS", "NODE_PATH", "LD_PRELOAD", "LD_LIBRARY_PATH"];
 
 export interface LaunchPlan {
-  /** It lacks the variables of `envFile`. */
+  /** It lacks the variables of `envFile`, and its directory has its links. */
   readonly launch: Launch;
   readonly envFile: Given | null;
   readonly cleanupLine: string | null;
@@ -51,10 +49,22 @@ export function planLaunch(
     );
   const envFile = nonEmpty(settings.get("command-env"), "name a file with the command's variables");
   return {
-    launch: { file, args, cwd: process.cwd(), env: { ...Object.fromEntries(inherited), ...variables }, user },
+    launch: {
+      file,
+      args,
+      cwd: directoryOf(settings.get("chdir"), env),
+      env: { ...Object.fromEntries(inherited), ...variables },
+      user,
+    },
     envFile: envFile && { ...envFile, text: resolve(envFile.text) },
     cleanupLine: nonEmpty(settings.get("cleanup"), "give a line for the shell")?.text ?? null,
   };
+}
+
+/** It keeps its links, so that a deploy which moves one takes effect at the next start (M19). */
+export function directoryOf(given: Given | undefined, { PWD = "" }: Launch["env"]): string {
+  const text = nonEmpty(given, "name the command's directory")?.text ?? ".";
+  return resolve(isAbsolute(PWD) && realPlace(PWD) === process.cwd() ? PWD : process.cwd(), text);
 }
 
 /** An unset variable of a start script leaves a flag empty. */
@@ -68,50 +78,31 @@ export async function prepareLaunch(
   { launch, envFile, cleanupLine }: LaunchPlan,
   volume: string,
 ): Promise<{ readonly launch: Launch; readonly cleanup: Launch | null }> {
-  const { cwd, user } = launch;
-  // The keeper enters it as root.
-  const objection = objectionToLinks(stepsTo(cwd), user?.uid ?? 0);
+  const { user } = launch;
+  const steps = stepsTo(launch.cwd);
+  const cwd = endOf(steps);
+  // The keeper enters it as root. Only the volume is the command's own in any case.
+  const outside = steps.filter(({ target }) => target !== null && !isInside(target, volume));
+  const objection = objectionToLinks(outside, user?.uid ?? 0);
   if (objection !== null) throw new UsageError(`the working directory: ${objection}`);
-  const env = { ...launch.env, ...(envFile && (await readCommandEnv(envFile, volume, user))) };
+  const env: Launch["env"] = {
+    ...launch.env,
+    PWD: launch.cwd,
+    ...(envFile && (await readCommandEnv(envFile, volume, user))),
+  };
   const cleanup = cleanupLine && {
     file: "/bin/sh",
     args: ["-c", cleanupLine],
     // It also runs while the mount is stuck or gone.
     cwd: isInside(cwd, volume) ? "/" : cwd,
-    env: { ...env, PATH: pathOutside(volume, env.PATH) },
+    env: {
+      ...env,
+      PATH: pathOutside(volume, env.PATH),
+      HOME: env.HOME && isInside(env.HOME, volume) ? "/" : env.HOME,
+    },
     user,
   };
-  return { launch: { ...launch, env }, cleanup: cleanup || null };
-}
-
-/**
- * A standby would otherwise find out only when it is needed. What is in the volume cannot be known yet. Throws
- * `CommandFailed`.
- */
-export function checkRunnable({ file, env }: Launch, volume: string): void {
-  const folders = (env.PATH ?? "/usr/bin:/bin").split(delimiter);
-  const paths = file.includes("/") ? [file] : folders.map((folder) => join(folder, file));
-  if (paths.some((path) => isInside(path, volume))) return;
-  const found = paths.filter((path) => mayAccess(path, constants.F_OK) && statSync(path).isFile());
-  if (found.some((path) => mayAccess(path, constants.X_OK))) return;
-  if (found.length > 0)
-    throw new CommandFailed(
-      `${found[0]} is not executable: allow that with chmod +x, or put its interpreter before it`,
-      NOT_RUNNABLE,
-    );
-  const advice = /[\s=]/.test(file)
-    ? "no shell is used, so give its words separately, or put sh -c or env before it"
-    : "install it on every machine, or give its full path";
-  throw new CommandFailed(`the command "${printableLine(file)}" cannot be found: ${advice}`, NOT_FOUND);
-}
-
-function mayAccess(path: string, mode: number): boolean {
-  try {
-    accessSync(path, mode);
-    return true;
-  } catch {
-    return false;
-  }
+  return { launch: { ...launch, cwd, env }, cleanup: cleanup || null };
 }
 
 /** A number needs no entry in the user database, as in a container. */

@@ -9,12 +9,20 @@ export const OWN_SOURCE = `${SOURCE_PREFIX}${process.pid}`;
 
 /** The id of the process that has mounted the topmost file system at `path`, or null unless that is a volume. */
 export function volumeAt(path: string): number | null {
-  if (process.platform !== "linux") return null;
-  const inOctal = (char: string): string => `\\${char.charCodeAt(0).toString(8).padStart(3, "0")}`;
-  const escaped = path.replace(/[ \t\n\\]/g, inOctal);
-  const mounts = readFileSync("/proc/self/mounts", "utf8")
-    .split("\n")
-    .map((line) => line.split(" "));
-  const [source = "", , type] = mounts.findLast(([, place]) => place === escaped) ?? [];
-  return type === `fuse.${SUBTYPE}` ? Number(source.slice(SOURCE_PREFIX.length)) : null;
+  return mountedVolumes().get(path) ?? null;
+}
+
+/** The same for all paths. */
+export function mountedVolumes(): ReadonlyMap<string, number> {
+  const volumes = new Map<string, number>();
+  if (process.platform !== "linux") return volumes;
+  for (const line of readFileSync("/proc/self/mounts", "utf8").split("\n")) {
+    const [source = "", escaped = "", type] = line.split(" ");
+    const place = escaped.replace(/\\(\d{3})/g, (_, octal: string) =>
+      String.fromCharCode(Number.parseInt(octal, 8)),
+    );
+    if (type === `fuse.${SUBTYPE}`) volumes.set(place, Number(source.slice(SOURCE_PREFIX.length)));
+    else volumes.delete(place);
+  }
+  return volumes;
 }

@@ -1,10 +1,13 @@
 // Keeps what a supervisor has inherited from steering it, or from reaching the command unasked (M12).
 import { readdirSync } from "node:fs";
-import { delimiter } from "node:path";
+import { delimiter, resolve } from "node:path";
 import { codeOf } from "../../volume/store/connection.js";
 import type { CallC } from "../daemon/c-library.js";
+import type { AllSettings } from "../daemon/settings.js";
+import { directoryOf } from "./launch.js";
 import { isRoot } from "./path-owners.js";
-import { pathOutside } from "./places.js";
+import { isInside, pathOutside } from "./places.js";
+import { STANDARD_DATA_DIR } from "./settings.js";
 
 const F_SETFD = 2;
 const FD_CLOEXEC = 1;
@@ -37,4 +40,24 @@ export function closeDescriptorsOnExec(call: CallC): void {
       if (codeOf(error) !== "EBADF") throw error;
     }
   }
+}
+
+/**
+ * A working directory in the volume may be a dead mount, in which no thread or process can start (M21). So this process
+ * leaves it, and returns settings that no longer depend on it.
+ */
+export function leaveVolume(settings: AllSettings, env: NodeJS.ProcessEnv, volume: string): AllSettings {
+  if (!isInside(".", volume)) return settings;
+  const absolute = new Map(settings);
+  if (!settings.has("data-dir")) absolute.set("data-dir", { text: STANDARD_DATA_DIR, source: "--data-dir" });
+  for (const [name, given] of absolute)
+    if (
+      /^volume$|^command-env$|-(?:dir|file)$/.test(name) &&
+      given.text !== "" &&
+      !given.text.includes("://")
+    )
+      absolute.set(name, { ...given, text: resolve(given.text) });
+  absolute.set("chdir", { text: directoryOf(settings.get("chdir"), env), source: "--chdir" });
+  process.chdir("/");
+  return absolute;
 }

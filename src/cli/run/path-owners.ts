@@ -66,15 +66,15 @@ function ownerOfNearest(place: string): number {
 }
 
 /**
- * Calls `use` with a path that leads to this directory even if somebody renames or replaces it meanwhile. It creates
- * what is missing, and fails with `ENOTDIR` at a link.
+ * Calls `use` with a path that leads to this directory even if somebody renames or replaces it meanwhile. It fails
+ * with `ENOTDIR` at a link.
  */
-export function withDirectory<T>(directory: string, use: (pinned: string) => T): T {
+export function withDirectory<T>(directory: string, use: (pinned: string) => T, { creates = false } = {}): T {
   const flags = O_PATH | constants.O_DIRECTORY | constants.O_NOFOLLOW;
   let descriptor = openSync("/", flags);
   try {
     for (const name of directory.split("/").filter((each) => each !== "")) {
-      const next = openOrCreate(`/proc/self/fd/${descriptor}/${name}`, flags);
+      const next = (creates ? openOrCreate : openSync)(`/proc/self/fd/${descriptor}/${name}`, flags);
       closeSync(descriptor);
       descriptor = next;
     }

@@ -2,13 +2,13 @@
 // for its own mount never returns, and the mount must not hide the user's files unnoticed.
 import { lstatSync, readdirSync, readlinkSync, type Stats } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, delimiter, dirname, join, resolve } from "node:path";
+import { delimiter, dirname, isAbsolute, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 import { shellWord } from "../../base/shell-words.js";
 import type { DatabaseOptions } from "../../database/program/api.js";
 import type { AllSettings } from "../daemon/settings.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { volumeAt } from "./mount-table.js";
+import { mountedVolumes, volumeAt } from "./mount-table.js";
 
 /** As in Linux. */
 const MAX_LINKS = 40;
@@ -34,34 +34,49 @@ export function endOf(steps: readonly Step[]): string {
   return last?.target ?? last?.place ?? "/";
 }
 
-/** The steps that a link stands for come before it. */
-export function stepsTo(path: string, links = 0): Step[] {
-  const absolute = resolve(path);
-  if (absolute === "/") return [];
-  if (links > MAX_LINKS) throw new UsageError(`${path} is a loop of symbolic links`);
-  const above = stepsTo(dirname(absolute), links);
-  const parent = endOf(above);
-  const place = join(parent, basename(absolute));
-  const stats = statsOf(place);
-  if (stats?.isSymbolicLink() !== true) return [...above, { place, stats, target: null }];
-  const text = readlinkSync(place);
-  // The owner must be that of the link which was read, and not of one that it has just replaced.
-  if (statsOf(place)?.ctimeMs !== stats.ctimeMs) return stepsTo(path, links + 1);
-  const inner = stepsTo(resolve(parent, text), links + 1);
-  return [...above, ...inner, { place, stats, target: endOf(inner) }];
+/** The steps that a link stands for come before it. As in the kernel, `..` leaves the place that a link has led to. */
+export function stepsTo(path: string): Step[] {
+  const volumes = mountedVolumes();
+  const steps: Step[] = [];
+  let links = 0;
+  const walk = (from: string, text: string): string => {
+    let at = isAbsolute(text) ? "/" : from;
+    for (const name of text.split("/").filter((each) => each !== "" && each !== ".")) {
+      const place = join(at, name);
+      const stats = statsOf(place, volumes);
+      const isLink = stats?.isSymbolicLink() === true;
+      links += Number(isLink);
+      if (links > MAX_LINKS) throw new UsageError(`${path} is a loop of symbolic links`);
+      const target = isLink ? walk(at, readLink(place, stats)) : null;
+      steps.push({ place, stats, target });
+      at = target ?? place;
+    }
+    return at;
+  };
+  walk("/", isAbsolute(path) ? path : `${process.cwd()}/${path}`);
+  return steps;
+}
+
+/** The owner in `stats` must be that of the link which is read, and not of one that it has just replaced. */
+function readLink(place: string, stats: Stats): string {
+  try {
+    const text = readlinkSync(place);
+    if (lstatSync(place).ctimeMs === stats.ctimeMs) return text;
+  } catch {
+    // It is gone, or no longer a link.
+  }
+  throw new UsageError(`the link ${place} has changed while it was followed: try again`);
 }
 
 /** `PATH` often has folders of another user. Whoever needs such a path reports the error. */
-export function statsOf(place: string): Stats | undefined {
+export function statsOf(place: string, volumes = mountedVolumes()): Stats | undefined {
+  const isInVolume = (each: string): boolean =>
+    volumes.has(each) || (each !== "/" && isInVolume(dirname(each)));
   try {
     return isInVolume(place) ? undefined : lstatSync(place);
   } catch {
     return undefined;
   }
-}
-
-function isInVolume(place: string): boolean {
-  return place !== "/" && (volumeAt(place) !== null || isInVolume(dirname(place)));
 }
 
 export function isInside(path: string, folder: string): boolean {
@@ -118,6 +133,11 @@ export function hidesFiles(volume: string): boolean | null {
   if (volumeAt(volume) !== null) return null;
   if (lstatSync(volume, { throwIfNoEntry: false })?.isDirectory() !== true) return false;
   return readdirSync(volume).some((name) => name !== "lost+found");
+}
+
+/** Whether a system call has failed, as opposed to a bug. */
+export function isOfSystem(error: unknown): boolean {
+  return error instanceof Error && "syscall" in error;
 }
 
 export function moveAside(volume: string): string {

@@ -1,5 +1,6 @@
 // Checks the settings of `synod run`, and turns them into options. It changes nothing on the machine.
 import { isIP } from "node:net";
+import { resolve } from "node:path";
 import { type HostPort, hostPortText, isLoopback, parseHostPort } from "../../base/host-port.js";
 import type { DatabaseOptions } from "../../database/program/api.js";
 import type { Forward } from "../../volume/forward/forwarder.js";
@@ -11,16 +12,18 @@ import { splitList } from "../format/lists.js";
 import { millisecondsIn, optionalUrl, replicaOptions, strayWarnings, tlsOf } from "../sql/server/plan.js";
 import { orStandard } from "../sql/server/settings.js";
 import { adminTokens } from "../sql/token.js";
-import type { MountPoint } from "./device.js";
+import { type HealthCheck, healthCheckIn } from "./health-check.js";
 import type { Launch, User } from "./keeper-messages.js";
-import { type LaunchPlan, planLaunch } from "./launch.js";
+import { directoryOf, type LaunchPlan, planLaunch } from "./launch.js";
 import { canRedirect, canWrite, isRoot, objectionToLinks, only } from "./path-owners.js";
-import { checkPlaces, endOf, OWN_FOLDER, realPlace, statsOf, stepsTo } from "./places.js";
+import { checkPlaces, OWN_FOLDER, realPlace, statsOf, stepsTo } from "./places.js";
 import { RUN_SETTINGS } from "./settings.js";
 import { stopSignalIn } from "./signals.js";
 
 /** An election takes up to about a second, and must not cost the owner its lease. */
 const MIN_FAILOVER_TIMEOUT_MS = 1000;
+/** A check runs each second. */
+const MIN_HEALTH_TIMEOUT_MS = 1000;
 const FORWARD_EXAMPLE = "0.0.0.0:8080=127.0.0.1:3000";
 /** Linux allows 64 bytes. */
 const HOSTNAME = /^(?=.{1,64}$)\w[\w-]*(?:\.[\w-]+)*$/;
@@ -29,13 +32,16 @@ const PLAIN_URL = parseUrl("http://localhost:1", "");
 
 export interface RunPlan extends LaunchPlan {
   readonly database: DatabaseOptions;
-  /** Absolute, and without links. */
+  /** Absolute, but with its links. */
   readonly volume: string;
-  readonly mountPoint: MountPoint;
+  /** Throws `UsageError` if the volume must not be mounted at this path. */
+  checkPlaces(path: string): void;
   readonly forwards: readonly Forward[];
   readonly keepsClientAddress: boolean;
   /** Null unless it is given. */
   readonly hostname: string | null;
+  readonly healthCheck: HealthCheck | null;
+  readonly healthTimeoutMs: number;
   readonly stopSignal: NodeJS.Signals;
   readonly failoverTimeoutMs: number;
   readonly shutdownTimeoutMs: number;
@@ -51,14 +57,15 @@ export interface RunPlan extends LaunchPlan {
 export function planRun(settings: AllSettings, words: readonly string[], env: Launch["env"]): RunPlan {
   const get = (name: string): Given => orStandard(settings, name, RUN_SETTINGS);
   const warnings = strayWarnings(process.env, "synod run", RUN_SETTINGS);
-  if (get("volume").text === "")
-    throw new UsageError("--volume is missing: name the directory in which the program keeps its files");
   if (words.length === 0 || words[0] === "")
     throw new UsageError("the command is missing: put it after --, as in -- npm start");
-  const steps = stepsTo(get("volume").text);
-  const volume = endOf(steps);
+  const volume = volumePathOf(get("volume").text, env);
   const database = replicaOptions(settings, get("data-dir"));
-  checkPlaces(volume, settings, database);
+  checkPlaces(realPlace(volume), settings, database);
+  if (database.discover === undefined)
+    warnings.push(
+      "without --discover, nothing is replicated: the files are only on this machine, and no other takes over",
+    );
   const forwards = forwardsIn(settings.get("forward"));
   if (forwards.length === 0)
     warnings.push(
@@ -69,6 +76,9 @@ export function planRun(settings: AllSettings, words: readonly string[], env: La
     warnings.push(
       `${admin.url.text} has no TLS: anyone who can read the network traffic can see the admin token and backups`,
     );
+  const healthCheck = settings.get("health-check");
+  if (healthCheck === undefined && settings.has("health-timeout"))
+    throw new UsageError(`${get("health-timeout").source} would not be used: give --health-check`);
   const launchPlan = planLaunch(words, env, settings, warnings);
   const { user } = launchPlan.launch;
   checkPlacesOfRoot(database, user, warnings);
@@ -76,10 +86,12 @@ export function planRun(settings: AllSettings, words: readonly string[], env: La
     ...launchPlan,
     database,
     volume,
-    mountPoint: { path: volume, steps, commandUid: user?.uid ?? 0 },
+    checkPlaces: (path) => checkPlaces(path, settings, database),
     forwards,
     keepsClientAddress: keepsClientAddress(settings.get("keep-client-address"), forwards),
     hostname: hostnameIn(settings.get("hostname")),
+    healthCheck: healthCheck === undefined ? null : healthCheckIn(healthCheck, forwards),
+    healthTimeoutMs: millisecondsIn(get("health-timeout"), MIN_HEALTH_TIMEOUT_MS),
     stopSignal: stopSignalIn(get("stop-signal")),
     failoverTimeoutMs: millisecondsIn(get("failover-timeout"), MIN_FAILOVER_TIMEOUT_MS),
     shutdownTimeoutMs: millisecondsIn(get("shutdown-timeout"), 0),
@@ -89,6 +101,12 @@ export function planRun(settings: AllSettings, words: readonly string[], env: La
     tls: tlsOf(settings, admin?.url ?? PLAIN_URL, "--listen-admin-urls"),
     warnings,
   };
+}
+
+/** A relative path keeps the links of `$PWD`, unless it leads elsewhere that way, as `..` may. */
+function volumePathOf(text: string, env: Launch["env"]): string {
+  const logical = resolve(directoryOf(undefined, env), text);
+  return realPlace(logical) === realPlace(text) ? logical : realPlace(text);
 }
 
 /** M12: what root writes to or runs must be beyond the reach of the command's user. */

@@ -3,24 +3,27 @@ import type { Logger } from "pino";
 import { Counter, Gauge, type Registry } from "prom-client";
 import { durationText } from "../../base/duration-text.js";
 import { messageOf } from "../../base/thrown.js";
+import { TOUCH_ADVICE } from "../../volume/ownership/judgement.js";
 import type { OwnerEvent } from "../../volume/ownership/ports.js";
 import type { Supervisor } from "../../volume/ownership/supervisor.js";
-import { FAILURES_PER_TURN, QUICK_MS } from "../../volume/ownership/term.js";
+import { FAILURES_PER_TURN, QUICK_MS } from "../../volume/ownership/term-state.js";
+import { UsageError } from "../failures.js";
 import { counted } from "../format/counted.js";
-import { hidesFiles, moveAside } from "./places.js";
+import { hidesFiles, isOfSystem, moveAside, realPlace } from "./places.js";
 
 /** A warning that each client could cause is logged at most so often. */
 const REPEAT_MS = 60_000;
 const MAX_RECENT_WARNINGS = 100;
 
-type Subject = "hiddenFiles" | "mount" | "failures" | "listening" | "relay";
-
 export class Reporter {
   readonly #logger: Logger;
   readonly #volume: string;
-  readonly #alarms = new Map<Subject, string>();
+  /** By their subjects. */
+  readonly #alarms = new Map<string, string>();
   readonly #recent = new Set<string>();
   readonly #said = new Set<string>();
+  /** The kinds of the reasons that are alarms now. */
+  #reasons: readonly string[] = [];
   readonly #setAlarm: (alarm: string, isRaised: boolean) => void;
 
   constructor(logger: Logger, volume: string, setAlarm: (alarm: string, isRaised: boolean) => void) {
@@ -42,12 +45,8 @@ export class Reporter {
     this.#said.add(text);
   };
 
-  hasAlarm(subject: Subject): boolean {
-    return this.#alarms.has(subject);
-  }
-
   /** Null clears it. */
-  alarm(subject: Subject, text: string | null): void {
+  alarm(subject: string, text: string | null): void {
     const before = this.#alarms.get(subject) ?? null;
     if (text === before) return;
     if (before !== null) this.#setAlarm(before, false);
@@ -57,30 +56,60 @@ export class Reporter {
   }
 
   checkHiddenFiles(): void {
-    const volume = this.#volume;
-    const hides = hidesFiles(volume);
+    let volume: string;
+    let hides: boolean | null;
+    try {
+      volume = realPlace(this.#volume);
+      hides = hidesFiles(volume);
+    } catch (error) {
+      // A mount fails for that too, with an alarm of its own.
+      if (error instanceof UsageError || isOfSystem(error)) return;
+      throw error;
+    }
     const text = `${volume} has files on this machine's own disk, which are not replicated, and which the mount hides: while this machine is a standby, move them aside with "${moveAside(volume)}"`;
     if (hides !== null) this.alarm("hiddenFiles", hides ? text : null);
   }
 
-  checkFailures({ term, tenure }: Supervisor): void {
+  /** Makes the alarms agree with the supervisor's judgement (M18), and with the state of its command. */
+  check({ term, tenure, judgement }: Supervisor, hasHealthCheck: boolean): void {
+    const reasons = new Map(
+      [...judgement.againstOwning, ...judgement.againstServing].map(({ kind, text }) => [kind, text]),
+    );
+    for (const kind of [...this.#reasons, ...reasons.keys()]) this.alarm(kind, reasons.get(kind) ?? null);
+    this.#reasons = [...reasons.keys()];
+
     const isFailing = ((term ?? tenure)?.failures ?? 0) >= FAILURES_PER_TURN;
-    const text = `the command keeps ending within ${QUICK_MS / 1000} s of its start: look at its output, on the machines that have run it`;
+    const how = `within ${QUICK_MS / 1000} s of its start${hasHealthCheck ? ", or failing its health check" : ""}`;
+    const text = `the command keeps ending ${how}: look at its output, on the machines that have run it`;
     this.alarm("failures", isFailing ? text : null);
+
+    const problem = term?.slowStart ?? null;
+    const slowStart = hasHealthCheck
+      ? `the command runs, but has not yet passed its health check (${problem}), so its clients wait: look at its output, or correct --health-check`
+      : `the command runs, but ${problem}: make it listen there, or correct --forward`;
+    // The words of a check may differ each time.
+    this.alarm("slowStart", problem === null ? null : (this.#alarms.get("slowStart") ?? slowStart));
   }
 
   readonly onEvent = (event: OwnerEvent): void => {
-    if (event.kind === "mountFailed") this.alarm("mount", messageOf(event.cause));
+    // An alarm tells of a failed mount.
+    if (event.kind === "mountFailed" || event.kind === "touched") return;
+    if (event.kind === "untouchedAnswer")
+      this.warnOnce(
+        `the command answers clients, but has not used ${this.#volume} yet: if it keeps its files elsewhere, they are not replicated`,
+      );
     else this.#logger[isTrouble(event) ? "warn" : "info"]({}, textOf(event));
-    if (event.kind === "started") this.alarm("mount", null);
   };
 }
 
 function isTrouble(event: OwnerEvent): boolean {
-  return event.kind === "gaveUp" || (event.kind === "ended" && event.failures > 0 && event.status !== 0);
+  if (event.kind === "ended") return event.failures > 0 && event.status !== 0;
+  return ["gaveUp", "unhealthy", "besideVolume", "moved", "stuck", "handsOver"].includes(event.kind);
 }
 
-function textOf(event: Exclude<OwnerEvent, { readonly kind: "mountFailed" }>): string {
+function textOf(
+  event: Exclude<OwnerEvent, { readonly kind: "mountFailed" | "touched" | "untouchedAnswer" }>,
+): string {
   switch (event.kind) {
     case "tookOver": {
       const wait = `, and waits ${durationText(event.waitMs)} until the last command is sure to have ended`;
@@ -92,6 +121,16 @@ function textOf(event: Exclude<OwnerEvent, { readonly kind: "mountFailed" }>): s
       return "the command has started";
     case "ended":
       return `the command has ended with status ${event.status}`;
+    case "unhealthy":
+      return `the command is being stopped, because its health check keeps failing: ${event.problem}`;
+    case "besideVolume":
+      return `the command is being stopped, because it answers clients without using the volume, which it has used as ${event.recordedPath}: ${TOUCH_ADVICE}`;
+    case "moved":
+      return "the command is being stopped, because a link or a folder in the path of the volume has changed";
+    case "stuck":
+      return "the command cannot be started or killed, so the volume is unmounted and released without it";
+    case "handsOver":
+      return `this replica hands the volume to replica ${event.successor}, because ${event.reasons[0]!.text}`;
     case "released":
       return "all changes are committed, and the volume is released";
     case "gaveUp":
@@ -117,8 +156,21 @@ export function addVolumeMetrics(registry: Registry, supervisor: Supervisor): vo
     });
   };
   add("is_owner", "1 if this replica owns the volume.", ({ state }) => Number(state !== "standby"));
-  add("command_running", "1 if the command runs on this machine, and has listened.", ({ state }) =>
+  add("command_running", "1 if the command runs on this machine, and has become ready.", ({ state }) =>
     Number(state === "running"),
+  );
+  add("command_stopped", "1 on the owner while an operator has stopped the command.", ({ state }) =>
+    Number(state === "stopped"),
+  );
+  add(
+    "reasons_against_owning",
+    "How many reasons make this machine unfit to own the volume.",
+    ({ againstOwning = [] }) => againstOwning.length,
+  );
+  add(
+    "reasons_against_serving",
+    "How many reasons keep this machine from serving clients.",
+    ({ againstServing = [] }) => againstServing.length,
   );
   add("command_restarts_total", "Restarts of the command under this owner.", ({ restarts }) => restarts);
   add(

@@ -26,6 +26,22 @@ export const RUN_SETTINGS: readonly Setting[] = [
     "name",
     "the command's host name on this machine (default: the one that the volume has recorded)",
   ),
+  setting(
+    "chdir",
+    "dir",
+    "the command's working directory; its links are resolved at each start (default: this one)",
+  ),
+  setting(
+    "health-check",
+    "url|line",
+    "a URL that must answer with 2xx or 3xx, or a shell line that must succeed; clients wait until it has",
+  ),
+  setting(
+    "health-timeout",
+    "duration",
+    "restart the command when --health-check has failed for so long",
+    "30s",
+  ),
   setting("stop-signal", "signal", "the signal that asks the command to end", "SIGTERM"),
   setting(
     "cleanup",

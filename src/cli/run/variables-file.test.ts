@@ -46,3 +46,8 @@ test("a bad line is named, and not quoted", () => {
       text,
     );
 });
+
+test("a long run of blanks takes no backtracking", () => {
+  const blanks = " ".repeat(500_000);
+  assert.equal(parse(`A=a${blanks}b${blanks}`).A, `a${blanks}b`);
+});

@@ -8,8 +8,8 @@ const BLANK_OR_COMMENT = /[ \t]*(?:[#;][^\n]*)?(?:\n|$)/y;
 const NAME = /[ \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z\d_]*)[ \t]*=[ \t]*/y;
 const IN_SINGLE_QUOTES = /'([^']*)'(?:[ \t]+#[^\n]*|[ \t]*)/y;
 const IN_DOUBLE_QUOTES = /"((?:[^"\\]|\\.)*)"(?:[ \t]+#[^\n]*|[ \t]*)/sy;
-/** A backslash protects the next character, also a space at the end. */
-const UNQUOTED = /(?!["'])((?:\\.?|[^\\\n])*?)[ \t]*(?:\n|$)/sy;
+/** A backslash protects the next character, also a blank at the end. Other blanks count only before something else. */
+const UNQUOTED = /(?!["'])((?:[ \t]*(?:\\.?|[^\\\n \t]))*)[ \t]*(?:\n|$)/sy;
 
 /** Throws `BadVariables`. */
 export function parseVariables(bytes: Uint8Array): Map<string, string> {

@@ -3,13 +3,13 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Clock } from "../../base/clock.js";
 import { hostPortText } from "../../base/host-port.js";
-import { inTime, sleep } from "../../base/wait.js";
+import { messageOf } from "../../base/thrown.js";
+import { inTime } from "../../base/wait.js";
 import type { FileSystem } from "../../volume/files/file-system.js";
 import { isListening } from "../../volume/forward/target.js";
 import type { Command, StartEvents, Workplace } from "../../volume/ownership/ports.js";
 import type { CallC } from "../daemon/c-library.js";
 import { UsageError } from "../failures.js";
-import { CLEANUP_TIMEOUT_MS, runCleanup } from "./cleanup.js";
 import {
   adoptOrphans,
   commandOf,
@@ -19,42 +19,39 @@ import {
   laterChildren,
   reapOrphans,
 } from "./descendants.js";
-import {
-  type FromKeeper,
-  type Launch,
-  machineNow,
-  NOT_RUNNABLE,
-  type Start,
-  type ToKeeper,
-} from "./keeper-messages.js";
+import type { MountPoint } from "./device.js";
+import { askUrl } from "./health-check.js";
+import { type FromKeeper, type Launch, NOT_RUNNABLE, type Start, type ToKeeper } from "./keeper-messages.js";
 import { type LaunchPlan, prepareLaunch } from "./launch.js";
+import { machineNow } from "./machine-clock.js";
 import { mount } from "./mount.js";
 import { volumeAt } from "./mount-table.js";
 import type { RunPlan } from "./plan.js";
+import { CLEANUP_TIMEOUT_MS, runCleanup } from "./shell-lines.js";
 import { statusOfSignal } from "./signals.js";
+import { watchPlace } from "./volume-place.js";
 
 const KEEPER = fileURLToPath(new URL("keeper.js", import.meta.url));
-const MAX_PROBE_PAUSE_MS = 250;
-/** A command that does not listen after this time raises an alarm. */
-const LISTEN_MS = 20_000;
-/** Beside its cleanup, a keeper has this long to end by itself. */
+/** Beside its cleanup, a keeper has this long to end by itself. What is then killed has as long again. */
 const KEEPER_EXIT_MS = 2000;
 
 export interface WorkplaceOptions
   extends LaunchPlan,
-    Pick<RunPlan, "volume" | "mountPoint" | "forwards" | "hostname" | "stopSignal"> {
+    Pick<RunPlan, "volume" | "forwards" | "hostname" | "stopSignal" | "healthCheck" | "healthTimeoutMs"> {
   readonly call: CallC;
   readonly clock: Clock;
   warn(text: string): void;
   warnOnce(text: string): void;
-  /** Null clears it. */
-  alarm(text: string | null): void;
+  /** These processes are left behind (M21). */
+  onStuck(pids: readonly number[]): void;
 }
 
-type CommandMessage = Exclude<FromKeeper, { readonly kind: "warning" }>;
+type CommandMessage = Exclude<FromKeeper, { readonly kind: "warning" | "checked" }>;
 
 export class KeptWorkplace implements Workplace {
   readonly #options: WorkplaceOptions;
+  /** Where it is mounted. */
+  readonly #path: string;
   readonly #keeper: ChildProcess;
   /** Resolves with whether the keeper has seen the command and its cleanup end. */
   readonly #keeperEnded: Promise<boolean>;
@@ -69,25 +66,35 @@ export class KeptWorkplace implements Workplace {
   #isStarting = false;
   /** That of the last command. */
   #cleanup: Launch | null = null;
+  #onChecked = (_problem: string | null): void => {};
+  readonly isInPlace: () => boolean;
   #onMessage = (_message: CommandMessage): void => {};
 
   /** Throws `MountFailed`. */
-  constructor(options: WorkplaceOptions, files: FileSystem, giveUp: (cause: unknown) => void) {
-    const { call, mountPoint, warn, warnOnce } = options;
+  constructor(
+    options: WorkplaceOptions,
+    mountPoint: MountPoint,
+    files: FileSystem,
+    giveUp: (cause: unknown) => void,
+  ) {
+    const { call, volume, warn, warnOnce } = options;
+    this.#path = mountPoint.path;
     this.#options = options;
     this.#giveUp = giveUp;
     adoptOrphans(call);
-    this.#adopted = new Descendants(call, laterChildren());
+    this.#adopted = new Descendants(call, laterChildren(), () => this.#keeper.pid);
     this.#unmount = mount(call, mountPoint, files, giveUp);
+    this.isInPlace = watchPlace(volume, mountPoint.path);
     // In a session of its own, it goes on when the terminal stops the supervisor.
     this.#keeper = spawn(process.execPath, [KEEPER], {
       stdio: ["inherit", "inherit", "inherit", "ipc"],
       cwd: "/",
-      env: {},
+      env: { PATH: process.env.PATH },
       detached: true,
     });
     this.#keeper.on("message", (message: FromKeeper) => {
       if (message.kind === "warning") return (message.isLasting ? warnOnce : warn)(message.text);
+      if (message.kind === "checked") return this.#onChecked(message.problem);
       this.#isStarting = false;
       this.#onMessage(message);
     });
@@ -104,29 +111,28 @@ export class KeptWorkplace implements Workplace {
         ),
       );
     });
+    this.#tell({ kind: "mounted", path: this.#path });
     process.prependListener("exit", this.#endNow);
   }
 
   keepUntil(leaseEnd: number): void {
-    const { volume } = this.#options;
+    const { call, clock } = this.#options;
+    const volume = this.#path;
     // The kernel reports no lazy unmount while a file is open, and new files would go to the directory beneath.
     if (!this.#isEnded && volumeAt(volume) !== process.pid)
       this.#giveUp(new Error(`somebody has unmounted ${volume}`));
     // In this order, a pause between the two readings only shortens the lease.
-    this.#tell({ kind: "keepUntil", machineMs: machineNow() + leaseEnd - this.#options.clock.now() });
+    this.#tell({ kind: "keepUntil", machineMs: machineNow(call) + leaseEnd - clock.now() });
   }
 
-  start({ onStart, onListening }: StartEvents): Command {
+  start({ onStart, onExit }: StartEvents): Command {
     const { stopSignal, warn } = this.#options;
     let hasEnded = false;
     let isStopped = false;
     const ended = new Promise<number>((resolve) => {
       this.#onMessage = (message) => {
-        if (message.kind === "started") {
-          onStart(message.pid);
-          this.#watchPort(() => hasEnded || this.#isEnded, onListening).catch(this.#giveUp);
-          return;
-        }
+        if (message.kind === "started") return onStart(message.pid);
+        if (message.kind === "exited") return onExit(message.status);
         hasEnded = true;
         if (message.problem !== undefined) warn(`the command cannot be started: ${message.problem}`);
         resolve(message.status);
@@ -147,7 +153,12 @@ export class KeptWorkplace implements Workplace {
       isStopped = true;
       if (!hasEnded) this.#tell(message);
     };
-    return { ended, terminate: () => stop({ kind: "terminate" }), kill: () => stop({ kind: "kill" }) };
+    return {
+      ended,
+      probe: () => this.#probe(),
+      terminate: () => stop({ kind: "terminate" }),
+      kill: () => stop({ kind: "kill" }),
+    };
   }
 
   /** It is dropped unless the command runs. */
@@ -156,19 +167,21 @@ export class KeptWorkplace implements Workplace {
   }
 
   async end(): Promise<void> {
-    const { call, clock, cleanupLine, warn } = this.#options;
+    const { call, clock, cleanupLine, warn, onStuck } = this.#options;
+    const waitMs = KEEPER_EXIT_MS + (cleanupLine === null ? 0 : CLEANUP_TIMEOUT_MS);
     process.off("exit", this.#endNow);
     this.#endNow();
-    await this.#preparing;
-    const waitMs = KEEPER_EXIT_MS + (cleanupLine === null ? 0 : CLEANUP_TIMEOUT_MS);
-    if ((await inTime(clock, waitMs, this.#keeperEnded)) !== true) {
-      this.#adopted.kill();
-      await this.#keeperEnded;
-      const problem = this.#cleanup && (await runCleanup(this.#cleanup, { isDetached: true }));
-      if (problem !== null) warn(problem);
-      await this.#adopted.end();
-    }
-    reapOrphans(call);
+    // A cleanup that is still running could end the next term's container.
+    const [isInOrder] = await Promise.all([
+      inTime(clock, waitMs, this.#keeperEnded),
+      inTime(clock, waitMs, this.#preparing),
+    ]);
+    if (isInOrder === true) return reapOrphans(call);
+    this.#adopted.kill();
+    const problem = this.#cleanup && (await runCleanup(this.#cleanup, { isDetached: true }));
+    if (problem !== null) warn(problem);
+    await this.#adopted.end(KEEPER_EXIT_MS);
+    onStuck(this.#adopted.pids);
   }
 
   /** The kill comes first, or the command could write to the directory beneath the mount. */
@@ -180,38 +193,50 @@ export class KeptWorkplace implements Workplace {
       // A keeper that is about to start the command must not outlive the mount either.
       if (this.#isStarting || !isAlive(keeper.pid)) this.#adopted.kill();
     }
-    this.#unmount();
+    try {
+      this.#unmount();
+    } catch (error) {
+      // The mount is aborted all the same, and the next attempt to mount tries again.
+      this.#options.warn(messageOf(error));
+    }
     if (keeper.connected) keeper.disconnect();
   };
 
   /** Resolves with what the keeper needs, or with why the command cannot start. */
   async #prepare(): Promise<Start | string> {
-    const { volume, hostname, stopSignal } = this.#options;
+    const { hostname, stopSignal } = this.#options;
     try {
-      const { launch, cleanup } = await prepareLaunch(this.#options, volume);
+      const { launch, cleanup } = await prepareLaunch(this.#options, this.#path);
       // What the cleanup ends may still have the command's port.
       const problem =
         (cleanup && (await runCleanup(cleanup, { isDetached: true }))) ?? (await this.#findOtherListener());
-      return problem ?? { launch, cleanup, hostname, stopSignal, volume };
+      return problem ?? { launch, cleanup, hostname, stopSignal };
     } catch (error) {
       if (error instanceof UsageError) return error.message;
       throw error;
     }
   }
 
-  async #watchPort(isOver: () => boolean, onListening: () => void): Promise<void> {
-    const { forwards, clock, alarm } = this.#options;
-    const target = forwards[0]?.target;
-    const since = clock.now();
-    while (target !== undefined && !isOver() && !(await isListening(target))) {
-      if (clock.now() > since + LISTEN_MS)
-        alarm(
-          `the command runs, but does not listen at ${hostPortText(target)}: make it listen there, or correct --forward`,
-        );
-      await sleep(clock, Math.min(MAX_PROBE_PAUSE_MS, 10 + (clock.now() - since) / 10));
+  async #probe(): Promise<string | null> {
+    const { clock, forwards, healthCheck, healthTimeoutMs } = this.#options;
+    // So a single check that gets lost does not cost the command its life.
+    const timeoutMs = Math.floor(healthTimeoutMs / 2);
+    if (healthCheck?.kind === "url") return askUrl(healthCheck.url, timeoutMs);
+    if (healthCheck?.kind === "line") {
+      const checked = new Promise<{ readonly problem: string | null }>((resolve) => {
+        this.#onChecked = (problem) => resolve({ problem });
+      });
+      this.#tell({ kind: "check", line: healthCheck.line, timeoutMs });
+      return (
+        (await inTime(clock, timeoutMs + KEEPER_EXIT_MS, checked)) ?? {
+          problem: "the keeper does not answer",
+        }
+      ).problem;
     }
-    alarm(null);
-    if (!isOver()) onListening();
+    const target = forwards[0]?.target;
+    return target === undefined || (await isListening(target))
+      ? null
+      : `does not listen at ${hostPortText(target)}`;
   }
 
   /** Clients would reach that program instead of the command, and be told of changes that are not in the volume. */

@@ -39,9 +39,10 @@ export async function kill(administered: Administered, id: string): Promise<stri
   );
 }
 
-export async function removeMember({ control }: Administered, name: string): Promise<string> {
+export async function removeMember({ control, volume }: Administered, name: string): Promise<string> {
   const member = findMember(control.members(), name);
-  await control.removeMember(member.id);
+  const remove = async (): Promise<void> => void (await control.removeMember(member.id));
+  await (volume?.removeInOrder(member.id, remove) ?? remove());
   return `removed ${memberLabel(member)} from the cluster`;
 }
 
@@ -54,11 +55,20 @@ export async function moveLeader({ control, agent }: Administered, name: string)
 }
 
 export async function switchOver(administered: Administered, name: string): Promise<string> {
-  if (administered.switchOver === undefined)
+  if (administered.volume === undefined)
     throw new Refusal(404, "only synod run has a command to switch over: move-leader moves the leadership");
   const member = findMember(administered.control.members(), name);
-  await administered.switchOver(member.id);
-  return `${memberLabel(member)} runs the command now`;
+  return (await administered.volume.switchOver(member.id)) === "running"
+    ? `${memberLabel(member)} runs the command now`
+    : `${memberLabel(member)} has the volume now, and the command stays stopped until start-command`;
+}
+
+export async function setCommandStopped({ volume }: Administered, isStopped: boolean): Promise<string> {
+  if (volume === undefined) throw new Refusal(404, "only synod run has a command to stop or start");
+  await volume.setCommandStopped(isStopped);
+  return isStopped
+    ? "the command has stopped, and the volume stays mounted on its owner: start-command starts it again"
+    : "the command has been started";
 }
 
 /** A member shares its name with the one that replaces it, and one's name may be another's id. Neither is guessed. */

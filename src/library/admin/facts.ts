@@ -14,16 +14,26 @@ export interface MemberReport {
   readonly backups: { readonly lastAgeMs: number | null } | null;
 }
 
+/** Why a machine cannot own a volume, or cannot serve its clients. Later releases may add kinds. */
+export interface Reason {
+  readonly kind: string;
+  readonly text: string;
+}
+
 /** What the supervisor of a volume says about its command. It travels between releases too. */
 export interface CommandReport {
-  /** An owner is `starting` while it waits for its predecessor's lease to end, and until its command listens. */
-  readonly state: "standby" | "starting" | "running" | "restarting" | "stopping";
+  /** An owner is `starting` while it waits for its predecessor's lease to end, and until its command is ready. */
+  readonly state: "standby" | "starting" | "running" | "restarting" | "stopping" | "stopped";
   /** The next two count from when this supervisor has become the owner, and are 0 on a standby. */
   readonly restarts: number;
   /** How many pieces of the command's output have passed the gate, and how long they have waited there in all. */
   readonly gate: { readonly count: number; readonly totalMs: number };
-  /** The id of the command's process, while it runs. Release 0.8.0 does not tell. */
+  /** The id of the command's process, while it runs. Release 0.8.0 has none of the fields from here on. */
   readonly pid?: number;
+  /** While it runs with a health check: why the last one has failed, or null. */
+  readonly health?: { readonly problem: string | null };
+  readonly againstOwning?: readonly Reason[];
+  readonly againstServing?: readonly Reason[];
 }
 
 export interface MemberName {

@@ -7,7 +7,15 @@ import { printableLine } from "../../base/printable.js";
 import { messageOf } from "../../base/thrown.js";
 import { MemberError } from "../replica/members/member-error.js";
 import type { Administered } from "./administered.js";
-import { databaseOf, kill, moveLeader, Refusal, removeMember, switchOver } from "./commands.js";
+import {
+  databaseOf,
+  kill,
+  moveLeader,
+  Refusal,
+  removeMember,
+  setCommandStopped,
+  switchOver,
+} from "./commands.js";
 import type { Overview } from "./facts.js";
 import { STATUS_PAGE } from "./page-source.js";
 
@@ -42,14 +50,14 @@ const reading = (leastCaller: Caller, answer: Route["answer"]): Route => ({
 });
 
 function command(
-  parameter: string,
+  parameter: string | null,
   run: (administered: Administered, value: string) => Promise<string>,
 ): Route {
   return {
     method: "POST",
     leastCaller: "admin",
     async answer(administered, query) {
-      const done = await run(administered, query.get(parameter) ?? "");
+      const done = await run(administered, (parameter && query.get(parameter)) ?? "");
       administered.logger?.info(
         { replica: administered.control.status().id },
         `admin command: ${printableLine(done)}`,
@@ -72,6 +80,8 @@ const ROUTES: Readonly<Record<string, Route>> = {
     await administered.control.ready({ signal: AbortSignal.timeout(READY_WAIT_MS) });
     const { waitsForUpgrade, alarms } = administered.control.status();
     if (waitsForUpgrade) throw new Error(alarms.join("\n") || "the upgrade waits for a replica");
+    const [reason] = administered.volume?.againstServing() ?? [];
+    if (reason !== undefined) throw new Error(reason.text);
     return text("ready");
   }),
   "/status": reading("monitor", async ({ control }) =>
@@ -99,6 +109,8 @@ const ROUTES: Readonly<Record<string, Route>> = {
   "/remove-member": command("member", removeMember),
   "/move-leader": command("member", moveLeader),
   "/switchover": command("member", switchOver),
+  "/stop-command": command(null, (administered) => setCommandStopped(administered, true)),
+  "/start-command": command(null, (administered) => setCommandStopped(administered, false)),
 };
 
 function checkAlive({ database }: Administered): void {

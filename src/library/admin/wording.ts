@@ -34,15 +34,36 @@ export function commandTexts({ members }: Overview): string[] {
   if (members.every(({ command }) => command === undefined)) return [];
   const texts = members.flatMap((member) => {
     if (!member.command || member.command.state === "standby") return [];
-    const { state, restarts, gate, pid } = member.command;
+    const { state, restarts, gate, pid, health } = member.command;
+    if (state === "stopped")
+      return `An operator has stopped the command, and the volume is mounted on ${memberLabel(member)}.`;
+    const check =
+      health === undefined
+        ? ""
+        : ` Its health check ${health.problem === null ? "passes" : `fails: ${printableLine(health.problem)}`}.`;
     const process = pid === undefined ? "" : ` Its process id is ${pid}.`;
     const delay =
       gate.count === 0
         ? ""
         : ` Its answers have waited ${(gate.totalMs / gate.count).toFixed(1)} ms on average.`;
-    return `The command is ${state} on ${memberLabel(member)}, after ${restarts} restart${restarts === 1 ? "" : "s"}.${delay}${process}`;
+    return `The command is ${state} on ${memberLabel(member)}, after ${restarts} restart${restarts === 1 ? "" : "s"}.${delay}${process}${check}`;
   });
-  return texts.length > 0 ? texts : ["No replica that answers runs the command."];
+  return [
+    ...(texts.length > 0 ? texts : ["No replica that answers runs the command."]),
+    ...unfitText(
+      "Unfit to own the volume",
+      members.filter(({ command }) => command?.againstOwning?.length),
+    ),
+    ...unfitText(
+      "Unable to serve clients",
+      members.filter(({ command }) => command?.againstServing?.length),
+    ),
+  ];
+}
+
+/** The reasons themselves are among the alarms of those members. */
+function unfitText(what: string, members: readonly MemberName[]): string[] {
+  return members.length === 0 ? [] : [`${what}: ${members.map(memberLabel).join(", ")}.`];
 }
 
 /** An alarm that several members have is listed once. */

@@ -3,16 +3,16 @@
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Clock } from "../../base/clock.js";
 import { Batch } from "../store/batch.js";
-import type { Connection } from "../store/connection.js";
-import { commitAsOwner } from "../store/owner-commit.js";
+import { type CommitPorts, commitAsOwner } from "../store/owner-commit.js";
 import { applyCommit, type Epoch } from "../store/tables.js";
 import type { VolumeSizes } from "./sizes.js";
 
 /** A change that nobody waits for is committed after this time (M2). */
 const DELAY_MS = 100;
+/** A commit that takes longer is stalled. */
+const STALL_MS = 500;
 
-export interface CommitterPorts {
-  readonly connection: Connection;
+export interface CommitterPorts extends CommitPorts {
   readonly clock: Clock;
   readonly sizes: VolumeSizes;
   /** It is aborted when the term is over. Whoever waits for a commit then waits for ever. */
@@ -39,6 +39,7 @@ export class Committer {
   #recent = new Batch();
   #older = new Batch();
   #commits = 0;
+  #sentAt = 0;
   #timer: unknown;
   #isDue = false;
   lastInode: number;
@@ -67,6 +68,10 @@ export class Committer {
   /** Whether further changes must wait for a commit (M10). */
   get isFull(): boolean {
     return this.#open.batch.bytes >= 2 * this.#ports.sizes.batchBytes;
+  }
+
+  get isStalled(): boolean {
+    return this.#inFlight !== null && this.#ports.clock.now() > this.#sentAt + STALL_MS;
   }
 
   change<T>(make: (batch: Batch) => T): T {
@@ -107,6 +112,7 @@ export class Committer {
     const sent = this.#open;
     if (sent.batch.bytes === 0) return;
     this.#inFlight = sent;
+    this.#sentAt = clock.now();
     this.#open = { batch: new Batch(), waiters: [] };
     this.#commit(sent.batch).then(() => {
       if (this.#recent.bytes >= sizes.cachedBytes) {

@@ -12,6 +12,7 @@ import { Sweeper } from "./sweeper.js";
 export class FileSystem {
   readonly #context: Context;
   readonly #sweeper: Sweeper;
+  #onTouch: (() => void) | null = null;
   readonly directories: Directories;
   readonly contents: Contents;
 
@@ -46,6 +47,21 @@ export class FileSystem {
 
   get space(): DiskSpace {
     return { totalBytes: this.#context.ports.disk().totalBytes, freeBytes: this.#context.room };
+  }
+
+  get isStalled(): boolean {
+    return this.#context.committer.isStalled;
+  }
+
+  /** Calls `task` once, at the next lookup, listing or change (M19). */
+  onNextTouch(task: () => void): void {
+    this.#onTouch = task;
+  }
+
+  touch(): void {
+    const task = this.#onTouch;
+    this.#onTouch = null;
+    task?.();
   }
 
   forget(id: number, lookups: number): void {

@@ -36,9 +36,13 @@ export class Endpoint {
     control.resetOnClose(socket, true);
     socket.once("finish", () => control.resetOnClose(socket, false));
     this.#surviveWriteErrors(clock);
+    if (socket.destroyed) {
+      // A listener for data would start a flow, which drops what is buffered.
+      clock.soon(this.#onClosed);
+      return;
+    }
     socket.on("data", events.onData).on("error", this.#onClosed).on("close", this.#onClosed);
-    if (socket.destroyed) clock.soon(this.#onClosed);
-    else if (socket.readableEnded) clock.soon(this.#onEnd);
+    if (socket.readableEnded) clock.soon(this.#onEnd);
     else socket.once("end", this.#onEnd);
   }
 

@@ -15,12 +15,14 @@ import type { Peers } from "../ownership/peers.js";
 import type { Supervisor } from "../ownership/supervisor.js";
 import type { Term } from "../ownership/term.js";
 import { BACKLOG_LIMITS, Backlog } from "./backlog.js";
+import { Client } from "./client.js";
 import { Gate } from "./gate.js";
+import { describeForward, forwardFor } from "./matching.js";
 import { type Hello, type Relay, Reply } from "./relay.js";
 import type { ClientAddresses, SocketControl } from "./socket-control.js";
 import { SourcePorts } from "./source-ports.js";
 import { Splice, type SplicePorts } from "./splice.js";
-import { connectToTarget, type Origin, SOCKET_OPTIONS, type TargetPorts } from "./target.js";
+import { connectToTarget, SOCKET_OPTIONS, type TargetPorts } from "./target.js";
 
 const HOLD_MS = 60_000;
 const FIRST_PAUSE_MS = 10;
@@ -29,8 +31,6 @@ const MAX_PAUSE_MS = 200;
 const LAST_ANSWERS_MS = 500;
 /** A former owner that is silent for so long is dead or stuck. One that has released still delivers its answers. */
 const FORMER_OWNER_SILENCE_MS = 2000;
-/** A client that has sent something and then reset its connection is still passed on, unless that takes longer. */
-const RESET_CLIENT_MS = 1000;
 const SWEEP_MS = 500;
 const PROBE_TIMEOUT_MS = 6000;
 
@@ -55,9 +55,12 @@ export interface ForwarderOptions {
   warn(text: string): void;
 }
 
-/** Whoever has connected to a forwarded port, or the standby that relays for them. */
-interface Client extends Origin {
-  readonly socket: Socket;
+/** Each is null if nothing is known to be wrong. */
+export interface RelayProblems {
+  /** That of the owner which was tried. */
+  readonly claim: string | null;
+  readonly unreachable: string | null;
+  readonly mismatch: string | null;
 }
 
 /** How a client has reached the command. */
@@ -77,7 +80,9 @@ export class Forwarder {
   readonly #relayed = new Map<Socket, { readonly claim: string; splice: Splice | null }>();
   readonly #watchedTerms = new WeakSet<Term>();
   #cluster: { readonly supervisor: Supervisor; readonly peers: Peers } | null = null;
-  #stopSweeping = (): void => {};
+  /** That of the owner at the last sweep. */
+  #lastClaim: string | null = null;
+  readonly #stopSweeping: () => void;
 
   constructor(options: ForwarderOptions) {
     this.#options = options;
@@ -87,6 +92,7 @@ export class Forwarder {
       ),
     );
     this.#ports = { ...options, backlog, sourcePorts: new SourcePorts(options.control) };
+    this.#stopSweeping = every(options.clock, SWEEP_MS, () => this.#sweep());
     if (options.relay !== null)
       options.relay.onHello = (socket, hello) => void this.#takeRelayed(socket, hello);
   }
@@ -111,18 +117,22 @@ export class Forwarder {
   /** Until this is called, all connections are held. */
   serve(supervisor: Supervisor, peers: Peers): void {
     this.#cluster = { supervisor, peers };
-    let lastClaim: string | undefined;
-    this.#stopSweeping = every(this.#options.clock, SWEEP_MS, () => {
-      const claim = (
-        supervisor.term?.state === "standby" ? supervisor.tenure : (supervisor.term ?? supervisor.tenure)
-      )?.claim;
-      if (claim === lastClaim) this.#leaveFormerOwners(claim);
-      lastClaim = claim;
-    });
+  }
+
+  #sweep(): void {
+    const { backlog } = this.#ports;
+    // Node.js reads a piece from a connection that is held.
+    for (const [client, link] of this.#clients) {
+      const unread = link === null ? client.heldBytes - backlog.bytesOf(client) : 0;
+      if (unread > 0) backlog.add(client, unread);
+    }
+    const claim = this.ownerClaim;
+    if (claim === this.#lastClaim) this.#leaveFormerOwners(claim);
+    this.#lastClaim = claim;
   }
 
   /** An owner that is dead or stuck does not close its connections. */
-  #leaveFormerOwners(presentClaim: string | undefined): void {
+  #leaveFormerOwners(presentClaim: string | null): void {
     for (const [socket, { claim, splice }] of this.#relayed) {
       if (claim === presentClaim) continue;
       if (splice === null) socket.destroy();
@@ -130,17 +140,39 @@ export class Forwarder {
     }
   }
 
-  /** Resolves with why the relay to the present owner does not work, or with null if nothing is known to be wrong. */
-  async probe(): Promise<string | null> {
+  get ownerClaim(): string | null {
+    const supervisor = this.#cluster?.supervisor;
+    return (supervisor?.term?.isOwner ? supervisor.term : supervisor?.tenure)?.claim ?? null;
+  }
+
+  /** Tries the way to the present owner. */
+  async probe(): Promise<RelayProblems> {
     const { forwards, clock } = this.#options;
-    const dialed = this.#dial({ position: forwards.length - 1, isRemote: false, isProbe: true });
-    if (dialed === null) return null;
+    const hello = {
+      position: forwards.length - 1,
+      isRemote: false,
+      isProbe: true,
+      forwards: forwards.length,
+    };
+    const claim = this.ownerClaim;
+    const dialed = this.#dial(hello);
+    if (dialed === null) return { claim, unreachable: null, mismatch: null };
     const reply = await inTime(clock, PROBE_TIMEOUT_MS, dialed.reply);
     dialed.socket.destroy();
-    if (reply === Reply.noSuchForward)
-      return "the owner has fewer forwarded ports: give all machines the same --forward flags";
-    if (!(reply instanceof Error)) return null;
-    return `the owner's relay port ${dialed.address} cannot be reached (${reply.message}): give all machines a --relay-port that the firewall lets through`;
+    // An owner without forwarded ports has no relay port either.
+    const hasNone = this.#cluster?.supervisor.tenure?.relayPort === 0;
+    const difference =
+      hasNone || reply === Reply.noSuchForward ? "fewer" : reply === Reply.moreForwards && "more";
+    return {
+      claim,
+      unreachable:
+        reply instanceof Error && !hasNone
+          ? `the owner's relay port ${dialed.address} cannot be reached (${reply.message}): give all machines a --relay-port that the firewall lets through`
+          : null,
+      mismatch: difference
+        ? `the owner has ${difference} forwarded ports: give all machines the same --forward flags`
+        : null,
+    };
   }
 
   stopListening(): void {
@@ -157,43 +189,48 @@ export class Forwarder {
     while (waitsUpTo(LAST_ANSWERS_MS)) await sleep(clock, FIRST_PAUSE_MS);
     while (waitsUpTo(shutdownTimeoutMs)) {
       for (const [client, link] of this.#clients) {
-        if (link === null) client.socket.destroy();
+        if (link === null) client.reset();
         link?.splice.haltRequests();
         link?.splice.cutIfSilent(LAST_ANSWERS_MS);
       }
       await sleep(clock, FIRST_PAUSE_MS);
     }
-    for (const client of this.#clients.keys()) client.socket.destroy();
+    for (const client of this.#clients.keys()) client.reset();
     this.#stopSweeping();
   }
 
   async #take(socket: Socket, position: number): Promise<void> {
     const arrivedAt = plainAddress(socket.localAddress);
     const isRemote = !isLoopback({ host: arrivedAt });
-    const client = { socket, arrivedAt, isRemote, address: isRemote ? portableAddressOf(socket) : null };
+    const address = isRemote ? portableAddressOf(socket) : null;
+    const client = new Client(socket, { arrivedAt, isRemote, address });
     await this.#hold(client, position, (timeoutMs) => {
       const term = this.#cluster?.supervisor.term;
-      return term && term.state !== "standby"
+      return term?.isOwner
         ? this.#connect(client, position, term, null)
         : this.#relay(client, position, timeoutMs);
     });
   }
 
   async #takeRelayed(socket: Socket, hello: Hello): Promise<void> {
-    const { claim, position, isRemote, isProbe, address = null } = hello;
-    const client = { socket, arrivedAt: plainAddress(socket.localAddress), isRemote, address };
+    const { forwards } = this.#options;
+    const { claim, isRemote, isProbe, address = null } = hello;
+    const position = forwardFor(forwards, hello);
+    const client = new Client(socket, { arrivedAt: plainAddress(socket.localAddress), isRemote, address });
     const term = this.#cluster?.supervisor.term;
     if (term?.claim !== claim) return void socket.destroy();
-    const hasForward = this.#options.forwards[position] !== undefined;
+    const hasForward = forwards[position] !== undefined;
     if (isProbe || !hasForward) {
-      socket.write(Uint8Array.of(hasForward ? Reply.accepted : Reply.noSuchForward));
+      const reply =
+        forwards.length > (hello.forwards ?? forwards.length) ? Reply.moreForwards : Reply.accepted;
+      socket.write(Uint8Array.of(hasForward ? reply : Reply.noSuchForward));
       return socket.destroySoon();
     }
     await this.#hold(client, position, async () => {
       // Only a standby that has given up ends its stream before the reply.
       if (!term.signal.aborted && !socket.readableEnded)
         return this.#connect(client, position, term, Uint8Array.of(Reply.accepted));
-      socket.destroy();
+      client.reset();
       return null;
     });
   }
@@ -208,20 +245,21 @@ export class Forwarder {
     const { socket } = client;
     control.resetOnClose(socket, true);
     this.#clients.set(client, null);
-    socket.on("error", () => socket.destroy()).on("close", () => this.#clients.delete(client));
+    socket.on("error", () => socket.destroy());
     const deadline = clock.now() + HOLD_MS;
-    for (let pauseMs = FIRST_PAUSE_MS; !socket.destroyed; pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs)) {
+    for (let pauseMs = FIRST_PAUSE_MS; !client.isGone; pauseMs = Math.min(MAX_PAUSE_MS, 2 * pauseMs)) {
       const obstacle = await attempt(deadline - clock.now());
-      if (obstacle === null) return;
+      if (obstacle === null) break;
       if (clock.now() >= deadline) {
         warn(
           `a client of ${hostPortText(forwards[position]!.listen)} has waited for a minute in vain: ${obstacle}`,
         );
-        socket.destroy();
-        return;
-      }
-      await sleep(clock, pauseMs);
+        client.reset();
+      } else await sleep(clock, pauseMs);
     }
+    this.#ports.backlog.remove(client);
+    if (socket.destroyed) this.#clients.delete(client);
+    else socket.once("close", () => this.#clients.delete(client));
   }
 
   async #connect(
@@ -232,23 +270,24 @@ export class Forwarder {
   ): Promise<string | null> {
     const { target } = this.#options.forwards[position]!;
     const notRunning = "the command is not running";
-    if (term.state !== "running") return notRunning;
-    const server = await connectToTarget(target, client, this.#ports);
+    const { clearance } = term;
+    if (clearance === null) return notRunning;
+    const server = await connectToTarget(target, client.origin, this.#ports);
     if (server instanceof Error)
       return `the command cannot be reached at ${hostPortText(target)} (${server.message}): make it listen there, or correct --forward`;
-    if (term.state !== "running" || hasLeftNothing(client)) {
+    if (term.clearance !== clearance || client.isGone) {
       server.destroy();
       return notRunning;
     }
     this.#watch(term);
     if (reply !== null) client.socket.write(reply);
-    this.#join(client, server, term);
+    this.#join(client, server, term, new Gate(clearance));
     return null;
   }
 
-  #join(client: Client, server: Socket, term: Term | null): Splice {
-    const splice = new Splice(client.socket, server, term && new Gate(term), this.#ports);
-    if (this.#clients.has(client)) this.#clients.set(client, { term, splice });
+  #join(client: Client, server: Socket, term: Term | null, gate: Gate | null): Splice {
+    const splice = new Splice(client.socket, server, gate, this.#ports);
+    this.#clients.set(client, { term, splice });
     return splice;
   }
 
@@ -258,27 +297,24 @@ export class Forwarder {
     this.#watchedTerms.add(term);
     term.signal.addEventListener("abort", () => {
       if (term.hasGivenUp)
-        for (const [client, link] of this.#clients) if (link?.term === term) client.socket.destroy();
+        for (const [client, link] of this.#clients) if (link?.term === term) client.reset();
     });
   }
 
   async #relay(client: Client, position: number, timeoutMs: number): Promise<string | null> {
-    const { isRemote, address } = client;
-    const dialed = this.#dial({ position, isRemote, isProbe: false, address });
+    const { isRemote, address } = client.origin;
+    const dialed = this.#dial({
+      ...describeForward(this.#options.forwards, position),
+      isRemote,
+      isProbe: false,
+      address,
+    });
     if (dialed === null) return "no replica owns the volume";
-    const { clock } = this.#options;
-    let timer: unknown;
-    const onClientClosed = (): void => {
-      timer = clock.at(clock.now() + (hasLeftNothing(client) ? 0 : RESET_CLIENT_MS), () =>
-        dialed.socket.destroy(),
-      );
-    };
-    client.socket.once("close", onClientClosed);
-    const reply = await inTime(clock, timeoutMs, dialed.reply);
-    client.socket.off("close", onClientClosed);
-    clock.cancel(timer);
-    if (reply === Reply.accepted && !hasLeftNothing(client)) {
-      const splice = this.#join(client, dialed.socket, null);
+    client.onGone = () => dialed.socket.destroy();
+    const reply = await inTime(this.#options.clock, timeoutMs, dialed.reply);
+    client.onGone = () => {};
+    if (reply === Reply.accepted && !client.isGone) {
+      const splice = this.#join(client, dialed.socket, null, null);
       const relayed = this.#relayed.get(dialed.socket);
       if (relayed !== undefined) relayed.splice = splice;
       return null;
@@ -305,11 +341,6 @@ export class Forwarder {
     dialed.socket.once("close", () => this.#relayed.delete(dialed.socket));
     return { ...dialed, address: hostPortText({ host, port }) };
   }
-}
-
-/** Whether the connection is closed, and has no unread data. */
-function hasLeftNothing({ socket }: { readonly socket: Socket }): boolean {
-  return socket.destroyed && socket.readableLength === 0;
 }
 
 /** The client's address, unless that means something else on another machine, or on another link. */

@@ -22,10 +22,14 @@ export interface Hello {
   readonly isProbe: boolean;
   /** That of the client (M17). Release 0.8.0 neither sends nor reads it. */
   readonly address?: HostPort | null;
+  /** What `forwardFor` needs beside the position (M19). Release 0.8.0 neither sends nor reads it. */
+  readonly target?: { readonly port: number; readonly among: string };
+  /** In a probe: how many forwarded ports the standby has. */
+  readonly forwards?: number;
 }
 
 /** One byte. A supervisor that does not have that claim, or loses it, closes the connection instead. */
-export const Reply = { accepted: 1, noSuchForward: 2 } as const;
+export const Reply = { accepted: 1, noSuchForward: 2, moreForwards: 3 } as const;
 
 export interface RelayOptions {
   readonly place: HostPort;

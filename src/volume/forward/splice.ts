@@ -46,6 +46,7 @@ export class Splice {
     const shared = { backlog, clock, reset: () => this.#close() };
     this.#requests = new Flow({ ...shared, source: this.#client, sink: this.#server, gate: null });
     this.#answers = new Flow({ ...shared, source: this.#server, sink: this.#client, gate });
+    if (gate !== null) gate.onShut = shared.reset;
   }
 
   /** Passes on no further requests, so that the answers come to an end. */

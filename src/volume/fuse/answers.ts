@@ -113,6 +113,16 @@ const HANDLERS: Readonly<Record<keyof typeof Opcode, Handler>> = {
   },
 };
 
+/** The kernel, `df` and the keeper cause these, so they do not show that a program uses the volume (M19). */
+const NO_TOUCH: ReadonlySet<number> = new Set([
+  Opcode.init,
+  Opcode.statfs,
+  Opcode.getattr,
+  Opcode.fsyncdir,
+  Opcode.forget,
+  Opcode.batchForget,
+]);
+
 const BY_OPCODE = new Map<number, Handler>(
   Object.entries(Opcode).map(([name, opcode]) => [opcode, HANDLERS[name as keyof typeof Opcode]]),
 );
@@ -125,6 +135,7 @@ export async function answer(files: FileSystem, bytes: Uint8Array): Promise<Uint
   const request = new Request(bytes);
   const handler = BY_OPCODE.get(request.opcode);
   if (handler === undefined) return encodeAnswer(request.unique, ERRNO.ENOSYS, NOTHING);
+  if (!NO_TOUCH.has(request.opcode)) files.touch();
   try {
     const body = await handler(files, request);
     return body && encodeAnswer(request.unique, 0, body);

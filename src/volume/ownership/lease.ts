@@ -10,6 +10,8 @@ const CHECK_MS = 1000;
 /** With a short timeout, the checks come more often. */
 const MIN_CHECKS_PER_LEASE = 5;
 
+type LeasePorts = Pick<SupervisorPorts, "clock" | "suspendedMs" | "connection" | "peers" | "settings">;
+
 export class LeaseExpired extends Error {
   constructor(timeoutMs: number) {
     super(`no majority has confirmed this owner for ${timeoutMs} ms`);
@@ -23,26 +25,28 @@ export interface LeaseHolder {
 }
 
 export class Lease {
-  readonly #ports: Pick<SupervisorPorts, "clock" | "connection" | "peers" | "settings">;
+  readonly #ports: LeasePorts;
   readonly #holder: LeaseHolder;
-  /** On the supervisor's clock. */
-  endsAt: number;
+  /** On the clock of `#now`. */
+  #end: number;
 
   /** Make it before the commit that begins the epoch is tried, which then counts as its first check. */
-  constructor(
-    ports: Pick<SupervisorPorts, "clock" | "connection" | "peers" | "settings">,
-    holder: LeaseHolder,
-  ) {
+  constructor(ports: LeasePorts, holder: LeaseHolder) {
     this.#ports = ports;
     this.#holder = holder;
-    this.endsAt = ports.clock.now() + ports.settings.failoverTimeoutMs;
+    this.#end = this.#now() + ports.settings.failoverTimeoutMs;
     this.#expire().catch(holder.giveUp);
+  }
+
+  /** On the supervisor's clock, unless the machine is suspended before that. */
+  get endsAt(): number {
+    return this.#end - this.#ports.suspendedMs();
   }
 
   /** A process that was paused may get here before its timers. Once this has failed, the lease is never extended. */
   check(): void {
-    const { clock, settings } = this.#ports;
-    if (clock.now() >= this.endsAt) this.#holder.giveUp(new LeaseExpired(settings.failoverTimeoutMs));
+    if (this.#now() >= this.#end)
+      this.#holder.giveUp(new LeaseExpired(this.#ports.settings.failoverTimeoutMs));
   }
 
   /** A check that hangs does not hold up the next one. */
@@ -55,15 +59,20 @@ export class Lease {
     }
   }
 
+  /** M21: a successor's wait goes on while this machine is suspended. */
+  #now(): number {
+    return this.#ports.clock.now() + this.#ports.suspendedMs();
+  }
+
   async #confirm(epoch: number): Promise<void> {
-    const { clock, connection, peers, settings } = this.#ports;
-    const beganAt = clock.now();
+    const { connection, peers, settings } = this.#ports;
+    const beganAt = this.#now();
     if (!(await peers.catchUp())) return;
     if ((await readTenureAgain(connection)).epoch !== epoch) throw new EpochLost();
     // The keeper may have killed the command already.
     this.check();
     if (this.#holder.signal.aborted) return;
-    this.endsAt = Math.max(this.endsAt, beganAt + settings.failoverTimeoutMs);
+    this.#end = Math.max(this.#end, beganAt + settings.failoverTimeoutMs);
     this.#holder.onExtended();
   }
 

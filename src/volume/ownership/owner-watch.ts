@@ -5,11 +5,13 @@ import type { Answers } from "./peers.js";
 import type { SupervisorPorts } from "./ports.js";
 
 export const ASK_MS = 100;
-/** An owner is missed after this time, and a report of that counts for as long. */
+/** An owner is missed after this time at the earliest, and a report of that counts for as long. */
 const SILENCE_MS = 1000;
+/** An operator who gives a long timeout expects pauses, and a takeover would cost that whole timeout (M21). */
+const SILENCES_PER_TIMEOUT = 5;
 
 export class OwnerWatch {
-  readonly #ports: Pick<SupervisorPorts, "clock" | "peers">;
+  readonly #ports: Pick<SupervisorPorts, "clock" | "peers" | "settings">;
   readonly #isOwner: () => boolean;
   /** A supervisor that has just started has not listened for long enough. */
   #heardAt: number;
@@ -20,7 +22,7 @@ export class OwnerWatch {
   readonly stop: () => void;
 
   constructor(
-    ports: Pick<SupervisorPorts, "clock" | "peers">,
+    ports: Pick<SupervisorPorts, "clock" | "peers" | "settings">,
     isOwner: () => boolean,
     onBroken: (error: unknown) => void,
   ) {
@@ -43,6 +45,10 @@ export class OwnerWatch {
     this.#heardAt = this.#ports.clock.now();
   }
 
+  get hearsOwner(): boolean {
+    return !this.#isOwner() && this.#ports.clock.now() < this.#heardAt + SILENCE_MS;
+  }
+
   get isOwnerLost(): boolean {
     const { clock, peers } = this.#ports;
     const voters = peers.members().filter(({ isVoter }) => isVoter);
@@ -53,7 +59,10 @@ export class OwnerWatch {
   }
 
   get #missesOwner(): boolean {
-    return this.#ports.clock.now() >= this.#heardAt + SILENCE_MS;
+    const { clock, settings } = this.#ports;
+    return (
+      clock.now() >= this.#heardAt + Math.max(SILENCE_MS, settings.failoverTimeoutMs / SILENCES_PER_TIMEOUT)
+    );
   }
 
   async #ask(member: number): Promise<void> {

@@ -15,13 +15,20 @@ export interface Answers {
   readonly canOwn: boolean;
   /** It is to release the volume to `successor`. False if it is not the owner. */
   readonly leave: boolean;
+  /** It is to stop or start the command (M22). False if it is not the owner. */
+  readonly setStopped: boolean;
+  /** It is about to be removed, or no longer, since that has failed. */
+  readonly beRemoved: true;
 }
 
 export type Question =
   | { readonly kind: "watch" }
   | { readonly kind: "report" }
-  | { readonly kind: "canOwn" }
-  | { readonly kind: "leave"; readonly successor: number };
+  /** `isUnasked`: no operator has chosen it. */
+  | { readonly kind: "canOwn"; readonly isUnasked?: boolean }
+  | { readonly kind: "leave"; readonly successor: number }
+  | { readonly kind: "setStopped"; readonly isStopped: boolean }
+  | { readonly kind: "beRemoved"; readonly isOn: boolean };
 
 export type PeerDatabase = Pick<ReplicatedDatabase, "status" | "members" | "catchUp"> & SupervisorCalls;
 
@@ -33,6 +40,10 @@ export class Peers {
   constructor(database: PeerDatabase) {
     this.#database = database;
     this.self = database.status().id;
+  }
+
+  get clusterId(): string {
+    return this.#database.status().clusterId;
   }
 
   members(): ReturnType<PeerDatabase["members"]> {

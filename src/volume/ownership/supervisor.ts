@@ -5,14 +5,20 @@ import { sleep } from "../../base/wait.js";
 import type { CommandReport } from "../../library/for-products/admin.js";
 import { isPassing } from "../store/connection.js";
 import { ANYONE, readTenure, readTenureAgain, type Tenure } from "../store/tenure.js";
+import { type Judgement, judge } from "./judgement.js";
 import { ASK_MS, OwnerWatch } from "./owner-watch.js";
 import type { Answers, Question } from "./peers.js";
-import type { SupervisorPorts } from "./ports.js";
-import { askBriefly } from "./switchover.js";
+import type { OwnerEvent, SupervisorPorts } from "./ports.js";
+import { askBriefly, handoverMsOf } from "./switchover.js";
 import { Term } from "./term.js";
 
 /** Supervisors that are stopped together get their signals within this time. */
 const SIGNAL_SPREAD_MS = 500;
+const REVIEW_MS = 500;
+/** An owner hands over once so many reviews in a row have found it unfit, so a short-lived file does not move it. */
+const REVIEWS_BEFORE_HANDOVER = 4;
+/** Beside the handover. After it, the operator's replica has evidently died before the removal. */
+const REMOVAL_MS = 60_000;
 
 const STANDBY: CommandReport = { state: "standby", restarts: 0, gate: { count: 0, totalMs: 0 } };
 
@@ -28,6 +34,10 @@ export class Supervisor {
   #seen: { readonly tenure: Tenure | null; readonly since: number } | null = null;
   /** After a term, the other machines get the first chance. */
   #abstainsUntil = Number.NEGATIVE_INFINITY;
+  /** Since when it could have taken the volume, if it were fit. */
+  #vacantSince: number | null = null;
+  #missedPath: string | null = null;
+  #removedUntil = Number.NEGATIVE_INFINITY;
   /** Whether it had to give up while it was stopping, so that the command's last changes may be lost. */
   hasStoppedBadly = false;
   /** Null while it stands by. */
@@ -43,7 +53,11 @@ export class Supervisor {
     this.#ports = ports;
     this.#watch = new OwnerWatch(ports, () => this.term?.signal.aborted === false, onBroken);
     ports.peers.answerWith((question) => this.#answer(question));
-    this.ended = this.#run().finally(this.#watch.stop);
+    this.ended = this.#run().finally(() => {
+      this.#watch.stop();
+      this.#stopping.abort();
+    });
+    this.#keepReviewing().catch(onBroken);
   }
 
   /** As this supervisor has last read it, which it does only while it stands by. */
@@ -51,8 +65,22 @@ export class Supervisor {
     return this.#seen?.tenure ?? null;
   }
 
+  get judgement(): Judgement {
+    const { clock, disk, problems, settings } = this.#ports;
+    const facts = {
+      ...problems(),
+      freeBytes: disk().freeBytes,
+      hasMoved: this.term?.hasMoved === true,
+      missedPath: this.#missedPath,
+      isBeingRemoved: clock.now() < this.#removedUntil,
+      hearsOwner: this.#watch.hearsOwner,
+    };
+    return judge(facts, settings);
+  }
+
   report(): CommandReport {
-    return this.term?.report() ?? STANDBY;
+    const { againstOwning, againstServing } = this.judgement;
+    return { ...(this.term?.report() ?? STANDBY), againstOwning, againstServing };
   }
 
   #answer(question: Question): Answers[keyof Answers] | null {
@@ -62,13 +90,27 @@ export class Supervisor {
         return this.#watch.answer();
       case "report":
         return this.report();
-      case "canOwn":
-        return !this.#stopping.signal.aborted && this.#hasRead;
+      case "canOwn": {
+        const { againstOwning, isWillingSuccessor } = this.judgement;
+        const isFit = question.isUnasked ? isWillingSuccessor : againstOwning.length === 0;
+        return !this.#stopping.signal.aborted && this.#hasRead && isFit;
+      }
       case "leave":
         // One that is starting may not release yet (M6), and one that is stopping has its successor.
-        if (term?.state !== "running" && term?.state !== "restarting") return false;
+        if (!term?.isSettled) return false;
         term.leave(question.successor);
         return true;
+      case "setStopped":
+        if (!term?.isSettled) return false;
+        term.setStopped(question.isStopped);
+        return true;
+      case "beRemoved": {
+        const { clock, settings } = this.#ports;
+        this.#removedUntil = question.isOn
+          ? clock.now() + handoverMsOf(settings) + REMOVAL_MS
+          : Number.NEGATIVE_INFINITY;
+        return true;
+      }
       default:
         return null;
     }
@@ -86,7 +128,12 @@ export class Supervisor {
       const vacancy = await this.#findVacancy();
       if (vacancy === null || signal.aborted) continue;
       this.#claims += 1;
-      this.term = new Term(this.#ports, vacancy.last, `${runId}-${this.#claims}`);
+      this.#vacantSince = null;
+      this.term = new Term(
+        { ...this.#ports, report: this.#onEvent },
+        vacancy.last,
+        `${runId}-${this.#claims}`,
+      );
       const { hasOwned, status, mountFailure } = await this.term.ended;
       this.hasStoppedBadly = signal.aborted && this.term.hasGivenUp && this.term.hasRunCommand;
       this.term = null;
@@ -97,6 +144,35 @@ export class Supervisor {
     if (this.#failure !== null) throw this.#failure.cause;
     if (!settings.isLone) await this.#outlastOwner();
     return null;
+  }
+
+  readonly #onEvent = (event: OwnerEvent): void => {
+    if (event.kind === "besideVolume") this.#missedPath = event.recordedPath;
+    if (event.kind === "touched") this.#missedPath = null;
+    this.#ports.report(event);
+  };
+
+  /** M18: an owner that is unfit hands over, but only to a machine that is fit. */
+  async #keepReviewing(): Promise<void> {
+    const { signal } = this.#stopping;
+    for (let unfitReviews = 0; !signal.aborted; await sleep(this.#ports.clock, REVIEW_MS, signal)) {
+      const { term } = this;
+      unfitReviews = term?.isOwner && this.judgement.againstOwning.length > 0 ? unfitReviews + 1 : 0;
+      if (unfitReviews >= REVIEWS_BEFORE_HANDOVER && term!.isSettled) await this.#handOver(term!);
+    }
+  }
+
+  async #handOver(term: Term): Promise<void> {
+    const { peers, report } = this.#ports;
+    const others = peers.members().filter(({ id }) => id !== peers.self);
+    const answers = await Promise.all(
+      others.map(({ id }) => askBriefly(this.#ports, id, { kind: "canOwn", isUnasked: true })),
+    );
+    const successor = others[answers.indexOf(true)]?.id;
+    const { againstOwning: reasons } = this.judgement;
+    if (successor === undefined || reasons.length === 0 || !term.isSettled) return;
+    report({ kind: "handsOver", successor, reasons });
+    term.handOver(successor);
   }
 
   /**
@@ -150,8 +226,21 @@ export class Supervisor {
   /** `last` has just been read. */
   #mayTakeOver(last: Tenure | null): boolean {
     const { clock, peers, settings } = this.#ports;
+    if (last?.successor === peers.self) return true;
+    if (!this.#isVacant(last)) {
+      this.#vacantSince = null;
+      return false;
+    }
+    this.#vacantSince ??= clock.now();
+    // M18: a fit machine goes first, but a guard must not cause the outage.
+    const hasWaited =
+      peers.members().length === 1 || clock.now() >= this.#vacantSince + settings.failoverTimeoutMs;
+    return hasWaited || this.judgement.againstOwning.length === 0;
+  }
+
+  #isVacant(last: Tenure | null): boolean {
+    const { clock, settings } = this.#ports;
     const successor = last === null ? ANYONE : last.successor;
-    if (successor === peers.self) return true;
     if (clock.now() < this.#abstainsUntil) return false;
     if (successor === null) return this.#watch.isOwnerLost;
     return successor === ANYONE || clock.now() >= this.#seen!.since + settings.failoverTimeoutMs;

@@ -45,7 +45,7 @@ for (const [name, states, owner] of [
 test("a switchover fails after a minute if the command never listens, and sooner if its machine dies", async () => {
   const failsAt = async (last: string) => {
     const { clock, done } = switchTo(["standby", "starting", last], 1);
-    await assert.rejects(done, /does not listen on that replica yet/);
+    await assert.rejects(done, /is not ready on that replica yet/);
     return Math.floor(clock.now() / 1000);
   };
   assert.deepEqual([await failsAt("starting"), await failsAt("dead")], [62, 2]);

@@ -1,31 +1,33 @@
-// One epoch of one owner, from its claim to its end:
-//   1. `#takeOver`      raises the epoch (M4), and waits until no earlier command can run (M6)
-//   2. `#runCommands`   mounts, and starts the command again whenever it ends (M8)
-//   3. `#release`       commits all changes, unmounts, and lets a successor start at once
-// At any point it may give up instead (M5), and then nothing that it has not committed reaches anybody.
-import { type CancelSignal, newCancelController, untilCanceled } from "../../base/cancel.js";
-import { inTime, sleep } from "../../base/wait.js";
+// One epoch of one owner, from its claim to its end. `term-state.ts` decides, and this file carries that out. At any
+// point it may give up (M5), and then nothing that it has not committed reaches anybody.
+import { type CancelSignal, newCancelController } from "../../base/cancel.js";
+import { sleep } from "../../base/wait.js";
 import type { CommandReport } from "../../library/for-products/admin.js";
 import { FileSystem } from "../files/file-system.js";
-import { persist, type Run } from "../store/connection.js";
-import { commitAsOwner } from "../store/owner-commit.js";
-import { NEWEST_FORMAT } from "../store/schema.js";
-import { type Amendment, ANYONE, amendTenure, EpochLost, type Tenure } from "../store/tenure.js";
-import { readHostname, upgradeVolume } from "../store/upgrade.js";
+import { ROOT } from "../store/records.js";
+import { ANYONE, EpochLost, type Tenure } from "../store/tenure.js";
+import type { Surroundings } from "../store/upgrade.js";
+import { HealthWatch } from "./health-watch.js";
 import { Lease } from "./lease.js";
-import type { SupervisorPorts, Surroundings, Workplace } from "./ports.js";
+import type { Command, SupervisorPorts, Workplace } from "./ports.js";
+import { TermRecord } from "./term-record.js";
+import {
+  firstState,
+  next,
+  type Phase,
+  type TermAction,
+  type TermEvent,
+  type TermState,
+} from "./term-state.js";
+import { type GuardedRun, TouchGuard } from "./touch-guard.js";
 
 /** A successor's wait allows for clocks whose rates differ by this factor, and for the time that a kill takes. */
 const MAX_DRIFT = 1.05;
 const MARGIN_MS = 250;
-/** A command that ends sooner has failed quickly. */
-export const QUICK_MS = 10_000;
-export const FAILURES_PER_TURN = 3;
-const FIRST_PAUSE_MS = 100;
-const MAX_PAUSE_MS = 30_000;
 const LEAD_CHECK_MS = 1000;
-const UPGRADE_CHECK_MS = 1000;
 const MAX_LEAD_PAUSE_MS = 600_000;
+/** In these, it has not outwaited its predecessor and mounted yet. */
+const EARLY_PHASES: readonly Phase[] = ["claiming", "waiting", "preparing", "mounting"];
 
 export interface Outcome {
   /** False if the claim has failed. */
@@ -35,42 +37,72 @@ export interface Outcome {
   readonly mountFailure: { readonly cause: unknown } | null;
 }
 
+/** What the connections to one run of the command have to ask before they send (M3). */
+export interface Clearance {
+  /**
+   * Resolves when what the command has sent until now may reach a client: it has used the volume, its changes so far
+   * are committed, and no successor can have made later ones while it ran. Otherwise it resolves with false, or if the
+   * owner gives up, perhaps never.
+   */
+  untilSafeToSend(): Promise<boolean>;
+}
+
+interface CommandRun {
+  readonly command: Command;
+  readonly guarded: GuardedRun;
+  readonly clearance: Clearance;
+  readonly health: HealthWatch;
+  stopWatching(): void;
+}
+
 export class Term {
   readonly #ports: SupervisorPorts;
   readonly #over = newCancelController();
-  readonly #leaving = newCancelController();
   readonly #lease: Lease;
+  readonly #record: TermRecord;
   readonly #epoch: number;
-  #successor = ANYONE;
+  /** For so long after its claim, the predecessor's command may run. */
+  readonly #earlierMs: number;
+  /** The event that is being handled comes first. */
+  readonly #events: TermEvent[] = [];
+  readonly #gate = { count: 0, totalMs: 0 };
+  #state: TermState;
+  #timer: unknown;
   #files: FileSystem | null = null;
+  #recorded: Surroundings | null = null;
+  #guard: TouchGuard | null = null;
   /** It has mounted, or is about to. Resolves with null if that fails. */
   #opening: Promise<Workplace | null> | null = null;
   #mountFailure: Outcome["mountFailure"] = null;
   #unmounted: Promise<void> | undefined;
   #workplace: Workplace | null = null;
-  #status: number | null = null;
-  #isReleased = false;
-  /** Null unless the command runs. */
-  #pid: number | null = null;
-  #isListening = false;
-  #starts = 0;
-  #restarts = 0;
-  readonly #gate = { count: 0, totalMs: 0 };
-  /** How often in a row the command has ended soon after its start, under any owner. */
-  failures: number;
+  #run: CommandRun | null = null;
+  #mayWaitForSpace = true;
+  #finish = (): void => {};
+  /** Whether `--volume` has come to lead elsewhere than to the mount (M19). */
+  hasMoved = false;
   readonly claim: string;
-  /** Resolves when nothing of this term is left on the machine. */
+  /** Resolves when nothing of this term is left on the machine, apart from what cannot be killed. */
   readonly ended: Promise<Outcome>;
 
   /** `last` is null for a new volume. */
   constructor(ports: SupervisorPorts, last: Tenure | null, claim: string) {
+    const { settings, peers } = ports;
     this.#ports = ports;
     this.claim = claim;
-    this.failures = ports.settings.isLone ? 0 : (last?.failures ?? 0);
+    this.#state = firstState(settings.isLone ? 0 : (last?.failures ?? 0), last?.successor === peers.self);
     this.#epoch = (last?.epoch ?? 0) + 1;
-    const onExtended = (): void => this.#workplace?.keepUntil(this.#lease.endsAt);
+    this.#earlierMs = last === null || last.successor !== null ? 0 : last.timeoutMs;
+    this.#record = new TermRecord({ ...ports, ...this.#commitPorts }, this.#epoch, last?.format);
+    const onExtended = (): void => {
+      this.#workplace?.keepUntil(this.#lease.endsAt);
+      this.#checkPlace();
+    };
     this.#lease = new Lease(ports, { signal: this.signal, giveUp: this.#giveUp, onExtended });
-    this.ended = this.#run(last);
+    this.ended = new Promise<void>((resolve) => {
+      this.#finish = resolve;
+    }).then(() => this.#outcome());
+    this.#await(this.#claim());
   }
 
   /** It is aborted when this supervisor no longer holds or awaits the lease. */
@@ -80,49 +112,149 @@ export class Term {
 
   /** Whether it has ended without a release, so that what the command has sent must not reach its clients. */
   get hasGivenUp(): boolean {
-    return this.signal.aborted && !this.#isReleased;
+    return this.signal.aborted && !this.#state.isReleased;
   }
 
   get hasRunCommand(): boolean {
-    return this.#starts > 0;
+    return this.#state.hasRunCommand;
   }
 
-  get state(): CommandReport["state"] {
-    if (this.signal.aborted || this.#files === null) return "standby";
-    if (this.#leaving.signal.aborted) return "stopping";
-    if (this.#pid !== null) return "running";
-    return this.#status === null ? "starting" : "restarting";
+  get failures(): number {
+    return this.#state.failures;
   }
 
-  /** To operators, a command is running only once it listens. */
+  /** Whether its claim is committed, and it has not ended. */
+  get isOwner(): boolean {
+    return !this.signal.aborted && this.#files !== null;
+  }
+
+  /** Whether it has mounted, and is not about to end. Only then does it take an operator's orders. */
+  get isSettled(): boolean {
+    const { phase, successor } = this.#state;
+    return this.isOwner && !EARLY_PHASES.includes(phase) && successor === null;
+  }
+
+  /** Null unless new connections may go to the command. With a health check, they wait for its first success (M20). */
+  get clearance(): Clearance | null {
+    const { phase } = this.#state;
+    const takesClients =
+      phase === "running" || (phase === "starting" && this.#ports.settings.healthTimeoutMs === null);
+    return takesClients ? this.#run!.clearance : null;
+  }
+
+  /** Why the command has not been ready for a long time, or null. */
+  get slowStart(): string | null {
+    return this.#state.phase === "starting" && this.#run!.health.isSlowToStart
+      ? this.#run!.health.problem
+      : null;
+  }
+
   report(): CommandReport {
-    let { state } = this;
-    if (state === "running" && !this.#isListening) state = this.#restarts === 0 ? "starting" : "restarting";
-    // Even a claim that is still being committed needs the other supervisors until its release.
-    if (this.#leaving.signal.aborted && !this.signal.aborted) state = "stopping";
-    const pid = this.#pid;
-    return { state, restarts: this.#restarts, gate: { ...this.#gate }, ...(pid !== null && { pid }) };
+    const { phase, run, restarts } = this.#state;
+    const hasHealth = phase === "running" && this.#ports.settings.healthTimeoutMs !== null;
+    return {
+      state: this.#reportedState(),
+      restarts,
+      gate: { ...this.#gate },
+      ...(run?.pid && { pid: run.pid }),
+      ...(hasHealth && { health: { problem: this.#run!.health.problem } }),
+    };
   }
 
   /** Ends the command in order, and releases the volume. */
   leave(successor = ANYONE): void {
-    this.#successor = successor;
-    this.#leaving.abort();
+    this.#handle({ kind: "leave", successor });
   }
 
-  /**
-   * For the gate (M3): resolves when what the command has sent until now may reach a client, because all its changes so
-   * far are committed, and no successor can have made later ones while it ran. If the owner gives up first, it resolves
-   * with false, or never.
-   */
-  async untilSafeToSend(): Promise<boolean> {
-    const { clock } = this.#ports;
-    const since = clock.now();
-    await this.#files!.sync();
-    this.#lease.check();
-    this.#gate.count += 1;
-    this.#gate.totalMs += clock.now() - since;
-    return !this.hasGivenUp;
+  /** Like `leave`, but to a machine that is known to have room. So if this disk is full, it gives up at once (M21). */
+  handOver(successor: number): void {
+    this.#mayWaitForSpace = false;
+    this.leave(successor);
+  }
+
+  /** M22. It takes effect once it is committed, so that a successor knows it too. */
+  setStopped(isStopWanted: boolean): void {
+    const recorded = this.#record.recordStop(isStopWanted);
+    this.#await(recorded.then((isRecorded) => (isRecorded ? { kind: "stopWanted", isStopWanted } : null)));
+  }
+
+  #reportedState(): CommandReport["state"] {
+    const { phase, successor, isStopWanted, restarts } = this.#state;
+    if (phase === "over") return "standby";
+    // Even a claim that is still being committed needs the other supervisors until its release.
+    if (successor !== null) return "stopping";
+    if (phase === "claiming") return "standby";
+    if (phase === "running" || phase === "stopped") return phase;
+    if (isStopWanted && !EARLY_PHASES.includes(phase)) return "stopping";
+    return restarts === 0 && phase !== "ending" && phase !== "killing" ? "starting" : "restarting";
+  }
+
+  /** An action may cause an event, which waits until the other actions are done. */
+  #handle(event: TermEvent): void {
+    const { clock, settings } = this.#ports;
+    // A command that the keeper has killed at the end of the lease has not failed.
+    if (event.kind !== "gaveUp" && event.kind !== "released") this.#lease.check();
+    if (this.#events.push(event) > 1) return;
+    for (; this.#events.length > 0; this.#events.shift()) {
+      try {
+        const { state, actions } = next(this.#state, this.#events[0]!, { now: clock.now(), settings });
+        this.#state = state;
+        for (const action of actions) this.#perform(action);
+      } catch (error) {
+        this.#giveUp(error);
+      }
+    }
+  }
+
+  #await(work: Promise<TermEvent | null>): void {
+    work.then((event) => event && this.#handle(event)).catch(this.#giveUp);
+  }
+
+  #perform(action: TermAction): void {
+    const { clock, report } = this.#ports;
+    switch (action.kind) {
+      case "setTimer":
+        clock.cancel(this.#timer);
+        if (action.ms !== null)
+          this.#timer = clock.at(clock.now() + action.ms, () => this.#handle({ kind: "timeout" }));
+        break;
+      case "report":
+        report(action.event);
+        break;
+      case "prepare":
+        this.#await(this.#prepare());
+        break;
+      case "mount":
+        this.#await(this.#mount());
+        break;
+      case "start":
+        this.#start();
+        break;
+      case "terminate":
+        this.#run!.stopWatching();
+        this.#run!.command.terminate();
+        break;
+      case "kill":
+        this.#run!.command.kill();
+        break;
+      case "forgetFailures":
+        this.#record.amend({ failures: 0 }).catch(this.#giveUp);
+        break;
+      case "record":
+        this.#await(this.#recordRun(action.failures));
+        break;
+      case "release":
+        this.#await(this.#release(action.successor));
+        break;
+      case "giveUp":
+        this.#giveUp(new Error(`it is stuck in ${action.phase}`));
+        break;
+      case "finish":
+        this.#endRun();
+        this.#over.abort(new Error("the volume has been released"));
+        this.#finish();
+        break;
+    }
   }
 
   readonly #giveUp = (cause: unknown): void => {
@@ -131,69 +263,34 @@ export class Term {
     // Standbys often try at the same time.
     const hasLostRace = this.#files === null && cause instanceof EpochLost;
     if (!hasLostRace) this.#ports.report({ kind: "gaveUp", cause });
+    this.#handle({ kind: "gaveUp" });
   };
 
-  async #run(last: Tenure | null): Promise<Outcome> {
-    const work = async (): Promise<void> => {
-      if (!(await this.#takeOver(last))) return;
-      if (!this.#leaving.signal.aborted) await this.#runCommands(last?.successor === this.#ports.peers.self);
-      await this.#release();
-    };
-    await untilCanceled(work(), this.signal).catch(this.#giveUp);
-    this.#over.abort(new Error("the volume has been released"));
-    await this.#unmount();
-    return {
-      hasOwned: this.#files !== null,
-      status: this.#isReleased ? this.#status : null,
-      mountFailure: this.#mountFailure,
-    };
+  get #commitPorts(): { readonly signal: CancelSignal; mayWaitForSpace(): boolean } {
+    return { signal: this.signal, mayWaitForSpace: () => this.#mayWaitForSpace };
   }
 
-  /** Resolves with false if it has to leave before its wait is over, in which case it must not release. */
-  async #takeOver(last: Tenure | null): Promise<boolean> {
+  get #ownTimeoutMs(): number {
+    const { failoverTimeoutMs, cleanupTimeoutMs } = this.#ports.settings;
+    return failoverTimeoutMs + cleanupTimeoutMs;
+  }
+
+  async #claim(): Promise<TermEvent> {
     const { settings, clock, connection, peers, disk, report } = this.#ports;
-    const { failoverTimeoutMs, cleanupTimeoutMs, relayPort, sizes, rootOwner } = settings;
-    const ownMs = failoverTimeoutMs + cleanupTimeoutMs;
-    const earlierMs = last === null || last.successor !== null ? 0 : last.timeoutMs;
+    const { relayPort, sizes, rootOwner } = settings;
+    const earlierMs = this.#earlierMs;
     // If this owner dies while it waits, its successor has to outwait the earlier one too.
-    const timeoutMs = Math.max(earlierMs, ownMs);
-    const ports = { connection, clock, sizes, disk, signal: this.signal, giveUp: this.#giveUp };
+    const timeoutMs = Math.max(earlierMs, this.#ownTimeoutMs);
     this.#files = await FileSystem.takeOver(
-      ports,
+      { connection, clock, sizes, disk, giveUp: this.#giveUp, ...this.#commitPorts },
       { epoch: this.#epoch, claim: this.claim, member: peers.self, relayPort, timeoutMs },
       rootOwner,
     );
     const waitMs = earlierMs === 0 ? 0 : earlierMs * MAX_DRIFT + MARGIN_MS;
-    report({ kind: "tookOver", epoch: this.#epoch, waitMs });
+    if (!this.signal.aborted) report({ kind: "tookOver", epoch: this.#epoch, waitMs });
     this.#lease.keep(this.#epoch).catch(this.#giveUp);
     this.#keepLeading().catch(this.#giveUp);
-    if (waitMs > 0 && !(await this.#pause(waitMs))) return false;
-    // Until now, the earlier command may have been reading a file that has no name.
-    await this.#files.sweepLeftovers();
-    if (timeoutMs > ownMs) await this.#amend({ timeoutMs: ownMs });
-    if (last?.format !== NEWEST_FORMAT && !(await this.#tryUpgrade()))
-      this.#upgradeLater().catch(this.#giveUp);
-    return true;
-  }
-
-  /** Resolves with false while a member could not read the newest format (V7). */
-  async #tryUpgrade(): Promise<boolean> {
-    const { peers, settings } = this.#ports;
-    if (!(await peers.allKnow("volumeFormat2"))) return false;
-    await this.#commit((run) => upgradeVolume(run, { epoch: this.#epoch, hostname: settings.hostname }));
-    return true;
-  }
-
-  async #upgradeLater(): Promise<void> {
-    do await sleep(this.#ports.clock, UPGRADE_CHECK_MS, this.signal);
-    while (!this.signal.aborted && !this.#leaving.signal.aborted && !(await this.#tryUpgrade()));
-  }
-
-  async #readSurroundings(): Promise<Surroundings> {
-    const { clock, connection, settings } = this.#ports;
-    // The first owner records its own name, even if it has to wait for the upgrade.
-    if (this.#epoch === 1) return { hostname: settings.hostname };
-    return { hostname: await persist(clock, this.signal, () => readHostname(connection)) };
+    return { kind: "claimed", waitMs };
   }
 
   /**
@@ -203,7 +300,7 @@ export class Term {
   async #keepLeading(): Promise<void> {
     const { clock, peers } = this.#ports;
     let pauseMs = LEAD_CHECK_MS;
-    while (!this.signal.aborted && !this.#leaving.signal.aborted) {
+    while (!this.signal.aborted && this.#state.successor === null) {
       if (peers.isFollower) {
         await peers.askToLead();
         await sleep(clock, pauseMs, this.signal);
@@ -212,82 +309,123 @@ export class Term {
     }
   }
 
-  /** An operator who has chosen this machine does not wait out the pause for earlier failures. */
-  async #runCommands(isChosen: boolean): Promise<void> {
+  async #prepare(): Promise<TermEvent> {
+    const { clock, peers, settings, report } = this.#ports;
+    const files = this.#files!;
+    // Until now, the earlier command may have been reading a file that has no name.
+    await files.sweepLeftovers();
+    if (this.#earlierMs > this.#ownTimeoutMs) await this.#record.amend({ timeoutMs: this.#ownTimeoutMs });
+    if (!(await this.#record.tryUpgrade())) this.#record.keepUpgrading(this.signal).catch(this.#giveUp);
+    const recorded = await this.#record.read();
+    const hasFiles = (await files.contents.attributes(ROOT)).size > 0;
+    const isPathInDoubt = recorded.path !== null && recorded.path !== settings.volumePath && hasFiles;
+    this.#recorded = recorded;
+    this.#guard = new TouchGuard(clock, isPathInDoubt, {
+      onUntouchedAnswer: () => report({ kind: "untouchedAnswer" }),
+      onBesideVolume: () => {
+        report({ kind: "besideVolume", recordedPath: recorded.path! });
+        this.#handle({ kind: "fault", fault: "besideVolume" });
+      },
+    });
+    // A restored backup is another cluster, and starts its command (M22).
+    return { kind: "prepared", isStopWanted: recorded.stoppedIn === peers.clusterId };
+  }
+
+  async #mount(): Promise<TermEvent> {
     const { open, settings, report } = this.#ports;
-    const recorded = await this.#readSurroundings();
-    this.#checkOwning();
-    const opening = open(this.#files!, recorded, this.#giveUp).catch((cause: unknown) => {
+    const files = this.#files!;
+    this.#opening = open(files, this.#recorded!, this.#giveUp).catch((cause: unknown) => {
       this.#mountFailure = { cause };
       return null;
     });
-    this.#opening = opening;
-    const workplace = await opening;
-    this.#checkOwning();
-    if (workplace === null) return report({ kind: "mountFailed", cause: this.#mountFailure!.cause });
+    const workplace = await this.#opening;
+    this.#lease.check();
+    if (this.signal.aborted) throw this.signal.reason;
+    if (workplace === null) {
+      report({ kind: "mountFailed", cause: this.#mountFailure!.cause });
+      return { kind: "mountFailed" };
+    }
     this.#workplace = workplace;
     workplace.keepUntil(this.#lease.endsAt);
-    for (let pauseMs = isChosen ? 0 : pauseAfter(this.failures); ; pauseMs = pauseAfter(this.failures)) {
-      if (pauseMs > 0) report({ kind: "pauses", ms: pauseMs, failures: this.failures });
-      if (!(await this.#pause(pauseMs))) return;
-      await this.#runCommand(workplace);
-      const { failures } = this;
-      report({ kind: "ended", status: this.#status!, failures });
-      await this.#files!.sync();
-      if (settings.isLone || this.#leaving.signal.aborted) return;
-      if (failures > 0) await this.#amend({ failures });
-      if (failures > 0 && failures % FAILURES_PER_TURN === 0) return;
-    }
+    files.onNextTouch(() => {
+      this.#guard!.touch();
+      report({ kind: "touched" });
+      if (this.#recorded!.path !== settings.volumePath) this.#record.recordPath().catch(this.#giveUp);
+    });
+    return { kind: "mounted" };
   }
 
-  async #runCommand(workplace: Workplace): Promise<void> {
-    const { clock, settings, report } = this.#ports;
-    this.#checkOwning();
-    this.#starts += 1;
-    this.#isListening = false;
-    const command = workplace.start({
+  #start(): void {
+    const { report } = this.#ports;
+    const watching = newCancelController();
+    const guarded = this.#guard!.beginRun();
+    const command = this.#workplace!.start({
       onStart: (pid) => {
-        this.#pid = pid;
-        report({ kind: "started" });
+        this.#handle({ kind: "started", pid });
+        health.watch().catch(this.#giveUp);
       },
-      onListening: () => {
-        this.#isListening = true;
+      onExit: (status) => {
+        watching.abort();
+        this.#handle({ kind: "exited", status });
       },
     });
-    const hasEnded = newCancelController();
-    const ended = command.ended.finally(() => hasEnded.abort());
-    let isQuick = true;
-    const settle = async (): Promise<void> => {
-      await sleep(clock, QUICK_MS, hasEnded.signal);
-      if (hasEnded.signal.aborted) return;
-      isQuick = false;
-      if (this.failures > 0) await this.#amend({ failures: 0 });
-      this.failures = 0;
-    };
-    const settled = settle().catch(this.#giveUp);
-    const onLeaving = (): void => {
-      command.terminate();
-      inTime(clock, settings.shutdownTimeoutMs, ended).then(() => command.kill(), this.#giveUp);
-    };
-    this.#leaving.signal.addEventListener("abort", onLeaving);
-    this.#status = await ended;
-    this.#pid = null;
-    this.#leaving.signal.removeEventListener("abort", onLeaving);
-    await settled;
-    // If the keeper has killed it, it has not failed.
-    this.#checkOwning();
-    if (this.#leaving.signal.aborted) return;
-    this.#restarts += 1;
-    if (isQuick) this.failures += 1;
+    const health = new HealthWatch(this.#ports, {
+      probe: command.probe,
+      signal: watching.signal,
+      areCommitsStalled: () => this.#files!.isStalled,
+      onReady: () => this.#handle({ kind: "ready" }),
+      onUnhealthy: (problem) => {
+        report({ kind: "unhealthy", problem });
+        this.#handle({ kind: "fault", fault: "unhealthy" });
+      },
+    });
+    const clearance = { untilSafeToSend: () => this.#untilSafeToSend(guarded) };
+    this.#run = { command, guarded, clearance, health, stopWatching: () => watching.abort() };
+    this.#await(command.ended.then((status) => ({ kind: "ended", status })));
+    this.#checkPlace();
   }
 
-  async #release(): Promise<void> {
+  #endRun(): void {
+    this.#checkPlace();
+    this.#run?.stopWatching();
+    this.#run?.guarded.end();
+  }
+
+  async #untilSafeToSend(guarded: GuardedRun): Promise<boolean> {
+    const { clock } = this.#ports;
+    const since = clock.now();
+    const [isTrusted] = await Promise.all([guarded.untilTrusted(), this.#files!.sync()]);
+    this.#lease.check();
+    this.#checkPlace();
+    this.#gate.count += 1;
+    this.#gate.totalMs += clock.now() - since;
+    return isTrusted && !this.hasMoved && !this.#state.isStuck && !this.hasGivenUp;
+  }
+
+  /** Once a deploy has moved a link, the command writes beside the volume. The next term mounts at the new place. */
+  #checkPlace(): void {
+    if (this.hasMoved || this.signal.aborted || this.#workplace?.isInPlace() !== false) return;
+    this.hasMoved = true;
+    this.#ports.report({ kind: "moved" });
+    this.#handle({ kind: "fault", fault: "moved" });
+    if (this.#state.successor === null) this.leave();
+  }
+
+  async #recordRun(failures: number | null): Promise<TermEvent> {
+    this.#endRun();
+    await this.#files!.sync();
+    if (failures !== null) await this.#record.amend({ failures });
+    return { kind: "recorded" };
+  }
+
+  async #release(successor: number): Promise<TermEvent> {
+    this.#endRun();
     await this.#unmount();
     // Other programs on this machine may have used the mount until now.
     await this.#files!.sync();
-    await this.#amend({ successor: this.#successor });
-    this.#isReleased = true;
-    this.#ports.report({ kind: "released", successor: this.#successor });
+    await this.#record.amend({ successor });
+    if (!this.signal.aborted) this.#ports.report({ kind: "released", successor });
+    return { kind: "released" };
   }
 
   /** The term may end while a release unmounts, so both wait for the same. */
@@ -297,27 +435,13 @@ export class Term {
     return this.#unmounted;
   }
 
-  /** Resolves with false as soon as the owner is to leave. */
-  async #pause(ms: number): Promise<boolean> {
-    if (ms > 0) await untilCanceled(sleep(this.#ports.clock, ms, this.#leaving.signal), this.signal);
-    return !this.#leaving.signal.aborted;
+  async #outcome(): Promise<Outcome> {
+    const { isReleased, status } = this.#state;
+    await this.#unmount();
+    return {
+      hasOwned: this.#files !== null,
+      status: isReleased ? status : null,
+      mountFailure: this.#mountFailure,
+    };
   }
-
-  #checkOwning(): void {
-    this.#lease.check();
-    if (this.signal.aborted) throw this.signal.reason;
-  }
-
-  #amend(amendment: Amendment): Promise<void> {
-    return this.#commit((run) => amendTenure(run, this.#epoch, amendment));
-  }
-
-  #commit(work: (run: Run) => void): Promise<void> {
-    const { clock, connection } = this.#ports;
-    return commitAsOwner({ clock, connection, signal: this.signal }, work);
-  }
-}
-
-function pauseAfter(failures: number): number {
-  return failures === 0 ? 0 : Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures);
 }

@@ -10,6 +10,8 @@ export interface CommitPorts {
   readonly connection: Connection;
   readonly clock: Timers;
   readonly signal: CancelSignal;
+  /** False once another machine is known to have room (M21). */
+  mayWaitForSpace?(): boolean;
 }
 
 /**
@@ -17,12 +19,13 @@ export interface CommitPorts {
  * 30 s, even a full disk, since another machine may do better. Rejects at once with `EpochLost`.
  */
 export function commitAsOwner<T>(
-  { connection, clock, signal }: CommitPorts,
+  { connection, clock, signal, mayWaitForSpace }: CommitPorts,
   work: (run: Run) => T,
 ): Promise<T> {
   let failingSince: number | undefined;
   const mayRepeat = (error: unknown): boolean => {
     if (isPassing(error) && codeOf(error) !== "SQLITE_FULL") return true;
+    if (codeOf(error) === "SQLITE_FULL" && mayWaitForSpace?.() === false) return false;
     failingSince ??= clock.now();
     return !(error instanceof EpochLost) && clock.now() < failingSince + FAILING_MS;
   };

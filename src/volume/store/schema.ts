@@ -27,7 +27,11 @@ const DEFINITIONS = [
 ];
 
 /** Each column is null until it is first written. Adding one rewrites no row, however large the volume is. */
-const ADDED_IN_FORMAT_2 = ["volume_head ADD COLUMN hostname TEXT"];
+const ADDED_IN_FORMAT_2 = [
+  "volume_head ADD COLUMN hostname TEXT",
+  "volume_head ADD COLUMN path TEXT",
+  "volume_head ADD COLUMN stopped_in TEXT",
+];
 
 export const IDENTIFICATION =
   "SELECT application_id, (SELECT count(*) FROM sqlite_schema) FROM pragma_application_id";

@@ -1,9 +1,19 @@
-// Upgrades a volume to the newest format, and reads what only that records. The caller must know that all members can
-// read it (V7).
+// Upgrades a volume to the newest format, and reads and writes what only that records. The caller must know that all
+// members can read it (V7).
 import type { Connection, Run } from "./connection.js";
 import { ROOT } from "./records.js";
 import { NEWEST_FORMAT, upgradeTables } from "./schema.js";
 import { EpochLost } from "./tenure.js";
+
+/** What a volume records, so that its command finds the same on every machine. Each may be missing. */
+export interface Surroundings {
+  /** That of the command (M11). */
+  readonly hostname: string | null;
+  /** The `--volume` under which it was touched last (M19). */
+  readonly path: string | null;
+  /** The id of the cluster in which an operator has stopped the command (M22). */
+  readonly stoppedIn: string | null;
+}
 
 export interface Upgrader {
   readonly epoch: number;
@@ -22,10 +32,21 @@ export function upgradeVolume(run: Run, { epoch, hostname }: Upgrader): void {
   if (epoch === 1 || lastInode === ROOT) run("UPDATE volume_head SET hostname = ?", hostname);
 }
 
-/** The host name of the command on every machine (M11), or null if the volume has recorded none. */
-export async function readHostname(connection: Connection): Promise<string | null> {
+export async function readSurroundings(connection: Connection): Promise<Surroundings> {
   const [head] = await connection.read("SELECT format FROM volume_head");
-  if (Number(head![0]) < NEWEST_FORMAT) return null;
-  const [row] = await connection.read("SELECT hostname FROM volume_head");
-  return row![0] as string | null;
+  if (Number(head![0]) < NEWEST_FORMAT) return { hostname: null, path: null, stoppedIn: null };
+  const [row] = await connection.read("SELECT hostname, path, stopped_in FROM volume_head");
+  const [hostname = null, path = null, stoppedIn = null] = row as readonly (string | null)[];
+  return { hostname, path, stoppedIn };
+}
+
+/** The volume must have the newest format. Throws `EpochLost`. */
+export function recordSurroundings(
+  run: Run,
+  epoch: number,
+  { path, stoppedIn }: Partial<Pick<Surroundings, "path" | "stoppedIn">>,
+): void {
+  if (run("SELECT 1 FROM volume_head WHERE epoch = ?", epoch).length === 0) throw new EpochLost();
+  if (path !== undefined) run("UPDATE volume_head SET path = ?", path);
+  if (stoppedIn !== undefined) run("UPDATE volume_head SET stopped_in = ?", stoppedIn);
 }

@@ -1,0 +1,119 @@
+// Finds the problems of this machine that go into the supervisor's judgement (M18), before they cause a failed start.
+import type { Clock } from "../../base/clock.js";
+import { sleep } from "../../base/wait.js";
+import type { Forwarder, RelayProblems } from "../../volume/forward/forwarder.js";
+import type { MachineProblems } from "../../volume/ownership/ports.js";
+import type { CallC } from "../daemon/c-library.js";
+import { CommandFailed, UsageError } from "../failures.js";
+import { Descendants, isAlive } from "./descendants.js";
+import { MountFailed } from "./device.js";
+import { prepareLaunch } from "./launch.js";
+import { tryMount } from "./mount.js";
+import { isOfSystem, realPlace } from "./places.js";
+import type { RunPlan } from "./plan.js";
+import { checkRunnable, checkUserCanRun } from "./runnable.js";
+import { resolveMountPoint } from "./volume-place.js";
+
+const COMMAND_CHECK_MS = 5000;
+const PROBE_MS = 3000;
+
+export class MachineChecks {
+  readonly #plan: RunPlan;
+  readonly #call: CallC;
+  readonly #clock: Clock;
+  #cannotRun: string | null = null;
+  #relay: RelayProblems = { claim: null, unreachable: null, mismatch: null };
+  #forwarder: Forwarder | null = null;
+  /** The processes that have outlived their kill. */
+  #stuck: readonly number[] = [];
+  cannotMount: string | null = null;
+
+  constructor(plan: RunPlan, call: CallC, clock: Clock) {
+    this.#plan = plan;
+    this.#call = call;
+    this.#clock = clock;
+  }
+
+  readonly problems = (): MachineProblems => ({
+    cannotRun: this.#cannotRun,
+    cannotMount: this.cannotMount,
+    stuck:
+      this.#stuck.length === 0
+        ? null
+        : `process ${this.#stuck[0]} of the command is still there after its kill: look at what it waits for, such as a network share, or restart the machine`,
+    // What was found with a former owner says nothing about its successor.
+    relay: this.#relay.claim === this.#forwarder?.ownerClaim ? this.#relay.unreachable : null,
+  });
+
+  /** It is only an alarm, because a rolling restart that adds a port passes through it. */
+  get forwardMismatch(): string | null {
+    return this.#relay.mismatch;
+  }
+
+  readonly noteStuck = (pids: readonly number[]): void => {
+    this.#stuck = [...new Set([...this.#stuck, ...pids])];
+  };
+
+  /** Call it regularly while this supervisor stands by. */
+  recheckMount(): void {
+    if (this.cannotMount === null) return;
+    try {
+      tryMount(this.#call, resolveMountPoint(this.#plan));
+      this.cannotMount = null;
+    } catch (error) {
+      if (!(error instanceof MountFailed)) throw error;
+      this.cannotMount = error.message;
+    }
+  }
+
+  /** Call it regularly. */
+  recheckStuck(): void {
+    const ended = this.#stuck.filter((pid) => !isAlive(pid));
+    this.#stuck = this.#stuck.filter((pid) => !ended.includes(pid));
+    if (ended.length > 0) new Descendants(this.#call, ({ pid }) => ended.includes(pid)).reap();
+  }
+
+  async checkCommand(): Promise<void> {
+    this.#cannotRun = await this.#findCommandProblem();
+  }
+
+  /** A deploy may take the program away for a moment, so a problem counts when it is found twice. */
+  async watchCommand(): Promise<never> {
+    for (let last = this.#cannotRun; ; ) {
+      await sleep(this.#clock, COMMAND_CHECK_MS);
+      const problem = await this.#findCommandProblem();
+      this.#cannotRun = last === null ? null : problem;
+      last = problem;
+    }
+  }
+
+  /** One failure may be of an owner that has just died. */
+  async watchRelay(forwarder: Forwarder): Promise<never> {
+    this.#forwarder = forwarder;
+    for (let last = this.#relay; ; await sleep(this.#clock, PROBE_MS)) {
+      const found = await forwarder.probe();
+      const ifRepeated = (name: "unreachable" | "mismatch"): string | null =>
+        found.claim === last.claim && found[name] === last[name] ? found[name] : null;
+      this.#relay = {
+        claim: found.claim,
+        unreachable: ifRepeated("unreachable"),
+        mismatch: ifRepeated("mismatch"),
+      };
+      last = found;
+    }
+  }
+
+  async #findCommandProblem(): Promise<string | null> {
+    try {
+      const volume = realPlace(this.#plan.volume);
+      const { launch } = await prepareLaunch(this.#plan, volume);
+      await checkUserCanRun(launch, volume, checkRunnable(launch, volume));
+      return null;
+    } catch (error) {
+      if (error instanceof UsageError || error instanceof CommandFailed) return error.message;
+      // A check that cannot be made, as for lack of memory, says nothing about the command.
+      if (isOfSystem(error)) return null;
+      throw error;
+    }
+  }
+}

@@ -1,0 +1,55 @@
+// The one judgement of whether this machine can own the volume, and whether it can serve clients (M18). Alarms,
+// `/readyz`, takeovers, switchovers and handovers all follow from it.
+import { formatSize } from "../../base/byte-size.js";
+import type { Reason } from "../../library/for-products/admin.js";
+import type { MachineProblems, Settings } from "./ports.js";
+
+export interface Facts extends MachineProblems {
+  readonly freeBytes: number;
+  /** Whether `--volume` leads elsewhere than to the mount of the present term. */
+  readonly hasMoved: boolean;
+  /** The path that the volume had recorded when the command failed to touch it here, or null (M19). */
+  readonly missedPath: string | null;
+  readonly isBeingRemoved: boolean;
+  /** Whether another supervisor has just said that it is the owner. */
+  readonly hearsOwner: boolean;
+}
+
+export interface Judgement {
+  readonly againstOwning: readonly Reason[];
+  readonly againstServing: readonly Reason[];
+  /** Whether it may be handed the volume unasked. That takes a margin, or it would soon hand the volume back. */
+  readonly isWillingSuccessor: boolean;
+}
+
+export const TOUCH_ADVICE =
+  "correct --volume, or if the program only opens its files late, let its start script run ls on the volume";
+
+export function judge(
+  facts: Facts,
+  { sizes, volumePath }: Pick<Settings, "sizes" | "volumePath">,
+): Judgement {
+  const { freeBytes, missedPath } = facts;
+  const againstOwning = reasonsIn({
+    littleDisk:
+      freeBytes < sizes.reservedBytes &&
+      `the disk with the data directory has less than ${formatSize(sizes.reservedBytes)} left, so files cannot grow here: free some space`,
+    cannotRun: facts.cannotRun,
+    cannotMount: facts.cannotMount,
+    moved:
+      facts.hasMoved && `${volumePath} no longer leads to the mount, so the volume is being mounted anew`,
+    besideVolume:
+      missedPath !== null &&
+      `the command has answered clients without using ${volumePath}, and elsewhere it has used ${missedPath}: ${TOUCH_ADVICE}, and restart this supervisor`,
+    stuck: facts.stuck,
+    removed: facts.isBeingRemoved && "this replica is being removed",
+  });
+  // During a failover no machine reaches an owner, and a load balancer must not drop them all.
+  const againstServing = reasonsIn({ relay: facts.hearsOwner && facts.relay });
+  const isWillingSuccessor = againstOwning.length === 0 && freeBytes >= 2 * sizes.reservedBytes;
+  return { againstOwning, againstServing, isWillingSuccessor };
+}
+
+function reasonsIn(texts: Readonly<Record<string, string | false | null>>): Reason[] {
+  return Object.entries(texts).flatMap(([kind, text]) => (text ? [{ kind, text }] : []));
+}

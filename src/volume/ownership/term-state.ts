@@ -1,0 +1,335 @@
+// The life of a term, as a pure state machine: a state and an event give the next state, and what to do.
+//
+//   claiming → waiting → preparing → mounting → pausing → launching → starting → running → ending → killing
+//                                                stopped ↗                                             ↓
+//                                over ← releasing ←──────────────── or back to pausing ←──────── recording
+//
+// Every phase can end in `over` by giving up (M5). Only `stopped`, `starting` and `running` can last for ever (M21).
+import { assert } from "../../base/assert.js";
+import { ANYONE } from "../store/tenure.js";
+import type { OwnerEvent, Settings } from "./ports.js";
+
+/** A command that ends sooner has failed quickly. */
+export const QUICK_MS = 10_000;
+/** A failed health check is forgotten only after this time, or a sick machine would keep the command for ever (M20). */
+export const RECOVERY_MS = 600_000;
+export const FAILURES_PER_TURN = 3;
+/** A process that is still there so long after its kill is left behind (M21). */
+export const KILL_TIMEOUT_MS = 10_000;
+/** For the steps that normally take a moment. It is longer than an owner repeats a commit that fails. */
+export const STEP_TIMEOUT_MS = 60_000;
+const FIRST_PAUSE_MS = 100;
+const MAX_PAUSE_MS = 30_000;
+const KILLED = 137;
+
+export type Phase =
+  /** It commits the new epoch (M4). The lease limits that. */
+  | "claiming"
+  /** An earlier command may still run, so it must neither mount nor release (M6). */
+  | "waiting"
+  /** It deletes leftovers, and reads what the volume has recorded. */
+  | "preparing"
+  | "mounting"
+  /** After a failure of the command (M8). */
+  | "pausing"
+  /** By an operator (M22). */
+  | "stopped"
+  /** The keeper is asked to start the command. */
+  | "launching"
+  /** The command runs, and has not yet listened, or passed its health check. */
+  | "starting"
+  | "running"
+  /** It has got its stop signal. */
+  | "ending"
+  /** Its processes have been killed, and are not all gone. */
+  | "killing"
+  /** The command's last changes and its failures are committed. */
+  | "recording"
+  | "releasing"
+  | "over";
+
+/** Why a term ends a command that it has not been asked to end. */
+export type Fault = "unhealthy" | "besideVolume" | "moved";
+
+interface Run {
+  readonly since: number;
+  readonly pid: number | null;
+  /** Null until it ends. `asked` is by an operator, or for a handover. */
+  readonly end: Fault | "asked" | "itself" | null;
+  /** That of its first process. */
+  readonly status: number | null;
+}
+
+export interface TermState {
+  readonly phase: Phase;
+  /** Null unless the term is to end. */
+  readonly successor: number | null;
+  /** An operator who has chosen this machine does not wait out the pause for earlier failures. */
+  readonly isChosen: boolean;
+  readonly isStopWanted: boolean;
+  /** From `launching` to `killing`. */
+  readonly run: Run | null;
+  readonly hasRunCommand: boolean;
+  /** That of the last command, if a supervisor without peers is to exit with it. */
+  readonly status: number | null;
+  readonly restarts: number;
+  /** How often in a row the command has failed, under any owner. */
+  readonly failures: number;
+  /** Whether a health check was among those. */
+  readonly isSick: boolean;
+  /** Whether a command was left behind. If it is another user's, it may be alive, and its answers must not pass. */
+  readonly isStuck: boolean;
+  readonly isReleased: boolean;
+}
+
+export type TermEvent =
+  | { readonly kind: "claimed"; readonly waitMs: number }
+  | { readonly kind: "prepared" | "stopWanted"; readonly isStopWanted: boolean }
+  | { readonly kind: "started"; readonly pid: number }
+  /** The first process of the command has exited, or all of them are gone. */
+  | { readonly kind: "exited" | "ended"; readonly status: number }
+  | { readonly kind: "fault"; readonly fault: Fault }
+  | { readonly kind: "leave"; readonly successor: number }
+  | { readonly kind: "mounted" | "mountFailed" | "ready" | "recorded" | "released" | "gaveUp" }
+  /** Of the timer that was set last. */
+  | { readonly kind: "timeout" };
+
+export type TermAction =
+  /** It replaces the earlier timer. Null only cancels that. */
+  | { readonly kind: "setTimer"; readonly ms: number | null }
+  | { readonly kind: "prepare" | "mount" | "start" | "terminate" | "kill" | "forgetFailures" | "finish" }
+  /** Commits all changes, and then the failures, unless they are null. */
+  | { readonly kind: "record"; readonly failures: number | null }
+  | { readonly kind: "release"; readonly successor: number }
+  | { readonly kind: "giveUp"; readonly phase: Phase }
+  | { readonly kind: "report"; readonly event: OwnerEvent };
+
+export interface Transition {
+  readonly state: TermState;
+  readonly actions: readonly TermAction[];
+}
+
+export interface Moment {
+  readonly now: number;
+  readonly settings: Pick<Settings, "isLone" | "shutdownTimeoutMs" | "cleanupTimeoutMs">;
+}
+
+export function firstState(failures: number, isChosen: boolean): TermState {
+  return {
+    phase: "claiming",
+    successor: null,
+    isChosen,
+    isStopWanted: false,
+    run: null,
+    hasRunCommand: false,
+    status: null,
+    restarts: 0,
+    failures,
+    isSick: false,
+    isStuck: false,
+    isReleased: false,
+  };
+}
+
+export function next(state: TermState, event: TermEvent, moment: Moment): Transition {
+  const { phase, run } = state;
+  if (phase === "over") return stay(state);
+  const expect = (wanted: Phase): void =>
+    assert(phase === wanted, `${event.kind} comes in ${wanted}, not in ${phase}`);
+  switch (event.kind) {
+    case "gaveUp":
+      return finish(state);
+    case "timeout":
+      return afterTimeout(state, moment);
+    case "leave":
+      return phase === "releasing"
+        ? stay(state)
+        : afterWish({ ...state, successor: event.successor }, moment);
+    case "stopWanted":
+      return afterWish({ ...state, isStopWanted: event.isStopWanted }, moment);
+    case "claimed":
+      expect("claiming");
+      return event.waitMs === 0 ? prepare(state) : afterClaimWithWait(state, event.waitMs);
+    case "prepared":
+      expect("preparing");
+      if (state.successor !== null) return release(state);
+      return enter({ ...state, isStopWanted: event.isStopWanted }, "mounting", STEP_TIMEOUT_MS, {
+        kind: "mount",
+      });
+    case "mounted":
+      expect("mounting");
+      return betweenRuns(state, state.isChosen ? 0 : pauseAfter(state.failures), moment);
+    case "mountFailed":
+      expect("mounting");
+      return release(state);
+    case "recorded":
+      expect("recording");
+      return betweenRuns(state, pauseAfter(state.failures), moment);
+    case "released":
+      expect("releasing");
+      return finish({ ...state, isReleased: true });
+    default:
+      // A command that was left behind may still end.
+      if (run === null) return stay(state);
+      return afterCommandEvent(state, run, event, moment);
+  }
+}
+
+function afterCommandEvent(state: TermState, run: Run, event: TermEvent, moment: Moment): Transition {
+  const { phase } = state;
+  switch (event.kind) {
+    case "started": {
+      assert(run.pid === null, "a command starts once");
+      const started = { ...state, run: { ...run, pid: event.pid } };
+      const report: TermAction = { kind: "report", event: { kind: "started" } };
+      if (phase !== "launching") return { state: started, actions: [report] };
+      return enter(started, "starting", state.isSick ? null : untilSettled(run, moment), report);
+    }
+    case "ready":
+      if (phase !== "starting") return stay(state);
+      return enter(state, "running", state.isSick ? RECOVERY_MS : untilSettled(run, moment));
+    case "fault":
+      return run.end === null ? terminate(state, event.fault, moment) : stay(state);
+    case "exited": {
+      const exited = { ...state, run: { ...run, end: run.end ?? "itself", status: event.status } };
+      // Unless the command was asked to end, the keeper kills the rest at once.
+      return run.end === null ? enter(exited, "killing", killTimeoutOf(moment)) : stay(exited);
+    }
+    case "ended":
+      return afterRun(state, { ...run, end: run.end ?? "itself" }, event.status, moment);
+    default:
+      assert(false, `${event.kind} is no event of a command`);
+  }
+}
+
+function afterTimeout(state: TermState, moment: Moment): Transition {
+  const { phase, run } = state;
+  switch (phase) {
+    case "waiting":
+      return prepare(state);
+    case "pausing":
+      return launch(state, moment);
+    case "starting":
+    case "running":
+      if (state.failures === 0) return stay(state);
+      return { state: { ...state, failures: 0, isSick: false }, actions: [{ kind: "forgetFailures" }] };
+    case "ending":
+      return enter(state, "killing", killTimeoutOf(moment), { kind: "kill" });
+    case "launching":
+    case "killing": {
+      // The release aborts the mount first, so no write of what is left behind can arrive later.
+      const { state: releasing, actions } = release({
+        ...state,
+        run: null,
+        status: run!.status ?? KILLED,
+        isStuck: true,
+      });
+      return { state: releasing, actions: [{ kind: "report", event: { kind: "stuck" } }, ...actions] };
+    }
+    default:
+      return { state, actions: [{ kind: "giveUp", phase }] };
+  }
+}
+
+/** The term is to end, or an operator has stopped or started the command. Phases that are not listed look later. */
+function afterWish(state: TermState, moment: Moment): Transition {
+  const { phase, run, successor, isStopWanted } = state;
+  if (phase === "waiting" && successor !== null) return finish(state);
+  const isToEnd = successor !== null || isStopWanted;
+  if (phase === "stopped" || (phase === "pausing" && isToEnd)) return betweenRuns(state, 0, moment);
+  return run?.end === null && isToEnd ? terminate(state, "asked", moment) : stay(state);
+}
+
+function afterClaimWithWait(state: TermState, waitMs: number): Transition {
+  return state.successor === null ? enter(state, "waiting", waitMs) : finish(state);
+}
+
+function afterRun(
+  state: TermState,
+  { since, end }: Run,
+  status: number,
+  { now, settings }: Moment,
+): Transition {
+  const isFault = end !== "asked" && end !== "itself";
+  const hasFailed =
+    end === "unhealthy" || end === "besideVolume" || (end === "itself" && now < since + QUICK_MS);
+  const failures = state.failures + Number(hasFailed);
+  const isByOperator = end === "asked" && state.successor === null;
+  const isLast =
+    (settings.isLone && !isByOperator) ||
+    // The guard needs a new mount, and so does a path that has moved.
+    end === "besideVolume" ||
+    end === "moved" ||
+    (hasFailed && failures % FAILURES_PER_TURN === 0);
+  const ended: TermState = {
+    ...state,
+    run: null,
+    status: isByOperator ? null : status || Number(isFault),
+    successor: state.successor ?? (isLast ? ANYONE : null),
+    restarts: state.restarts + Number(end !== "asked"),
+    failures,
+    isSick: state.isSick || end === "unhealthy",
+  };
+  return enter(
+    ended,
+    "recording",
+    STEP_TIMEOUT_MS,
+    { kind: "report", event: { kind: "ended", status, failures } },
+    { kind: "record", failures: hasFailed && !settings.isLone ? failures : null },
+  );
+}
+
+/** The volume is mounted, and no command runs. */
+function betweenRuns(state: TermState, pauseMs: number, moment: Moment): Transition {
+  assert(state.run === null, "one command runs at a time (M6)");
+  if (state.successor !== null) return release(state);
+  if (state.isStopWanted) return enter(state, "stopped", null);
+  if (pauseMs === 0) return launch(state, moment);
+  const event: OwnerEvent = { kind: "pauses", ms: pauseMs, failures: state.failures };
+  return enter(state, "pausing", pauseMs, { kind: "report", event });
+}
+
+function prepare(state: TermState): Transition {
+  return enter(state, "preparing", STEP_TIMEOUT_MS, { kind: "prepare" });
+}
+
+function launch(state: TermState, { now }: Moment): Transition {
+  const run: Run = { since: now, pid: null, end: null, status: null };
+  return enter({ ...state, run, hasRunCommand: true }, "launching", STEP_TIMEOUT_MS, { kind: "start" });
+}
+
+function terminate(state: TermState, end: Fault | "asked", { settings }: Moment): Transition {
+  const run = { ...state.run!, end };
+  return enter({ ...state, run }, "ending", settings.shutdownTimeoutMs, { kind: "terminate" });
+}
+
+function release(state: TermState): Transition {
+  assert(state.phase !== "claiming" && state.phase !== "waiting", "no release before the wait is over (M6)");
+  assert(state.run === null, "no release while a command runs (M6)");
+  const successor = state.successor ?? ANYONE;
+  return enter({ ...state, successor }, "releasing", STEP_TIMEOUT_MS, { kind: "release", successor });
+}
+
+function finish(state: TermState): Transition {
+  return enter({ ...state, run: null }, "over", null, { kind: "finish" });
+}
+
+function enter(state: TermState, phase: Phase, timerMs: number | null, ...actions: TermAction[]): Transition {
+  return { state: { ...state, phase }, actions: [{ kind: "setTimer", ms: timerMs }, ...actions] };
+}
+
+function stay(state: TermState): Transition {
+  return { state, actions: [] };
+}
+
+function untilSettled({ since }: Run, { now }: Moment): number {
+  return Math.max(0, since + QUICK_MS - now);
+}
+
+function killTimeoutOf({ settings }: Moment): number {
+  return KILL_TIMEOUT_MS + settings.cleanupTimeoutMs;
+}
+
+function pauseAfter(failures: number): number {
+  return failures === 0 ? 0 : Math.min(MAX_PAUSE_MS, FIRST_PAUSE_MS * 2 ** failures);
+}
