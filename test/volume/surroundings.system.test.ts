@@ -335,6 +335,15 @@ test("M15: the cleanup ends a container after a stuck supervisor, a dead keeper 
   assert.ok(!existsSync(container));
 });
 
+test("M15: the cleanup runs although a deploy has removed the command's directory", async () => {
+  const volume = new LoneVolume();
+  const release = join(volume.folder, "release");
+  mkdirSync(release);
+  const flags = ["--chdir", release, "--cleanup", 'echo "cleanup in $(pwd)"'];
+  const output = await volume.shell(`rmdir ${release}`, flags);
+  assert.equal(output, `${`cleanup in ${release}\n`.repeat(2)}cleanup in /\n`);
+});
+
 test("M15: a cleanup that fails or hangs keeps the command from starting", async () => {
   const volume = new LoneVolume();
   const marked = `${volume.folder}/hung`;

@@ -27,10 +27,10 @@ export async function readCommandEnv(
     throw refusal("it is inside the volume, where a standby cannot check it: move it out, to every machine");
   // Otherwise that user could put a link to any file of root there, and would get its content.
   const reader = canRedirect(file, ANYONE_BUT_ROOT) ? user : null;
-  const bytes = await readAs(reader, file).catch(({ message }: Error) => {
+  const bytes = await readAs(reader, file).catch((cause: Error) => {
     const advice =
       reader === null ? "" : ". It is read as the command's user, because not only root can change its path";
-    throw refusal(`it cannot be read (${message})${advice}`);
+    throw Object.assign(refusal(`it cannot be read (${cause.message})${advice}`), { cause });
   });
   if (bytes.length > MAX_BYTES) throw refusal("it is larger than 1 MiB: give the file with the variables");
   let variables: Map<string, string>;

@@ -7,6 +7,7 @@ import { readCommandEnv } from "./command-env.js";
 import type { Launch } from "./keeper-messages.js";
 import { isRoot, objectionToLinks } from "./path-owners.js";
 import { endOf, isInside, pathOutside, realPlace, stepsTo } from "./places.js";
+import { shellLine } from "./shell-lines.js";
 
 /** The cluster's settings, with its secret and tokens, and the socket that speaks for this service. */
 const OF_SUPERVISOR = /^(?:SYNOD_|NOTIFY_SOCKET$)/;
@@ -90,18 +91,18 @@ export async function prepareLaunch(
     PWD: launch.cwd,
     ...(envFile && (await readCommandEnv(envFile, volume, user))),
   };
-  const cleanup = cleanupLine && {
-    file: "/bin/sh",
-    args: ["-c", cleanupLine],
-    // It also runs while the mount is stuck or gone.
-    cwd: isInside(cwd, volume) ? "/" : cwd,
-    env: {
-      ...env,
-      PATH: pathOutside(volume, env.PATH),
-      HOME: env.HOME && isInside(env.HOME, volume) ? "/" : env.HOME,
-    },
-    user,
-  };
+  const cleanup =
+    cleanupLine &&
+    shellLine(cleanupLine, {
+      // It also runs while the mount is stuck or gone.
+      cwd: isInside(cwd, volume) ? "/" : cwd,
+      env: {
+        ...env,
+        PATH: pathOutside(volume, env.PATH),
+        HOME: env.HOME && isInside(env.HOME, volume) ? "/" : env.HOME,
+      },
+      user,
+    });
   return { launch: { ...launch, cwd, env }, cleanup: cleanup || null };
 }
 

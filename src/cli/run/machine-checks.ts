@@ -110,9 +110,9 @@ export class MachineChecks {
       await checkUserCanRun(launch, volume, checkRunnable(launch, volume));
       return null;
     } catch (error) {
-      if (error instanceof UsageError || error instanceof CommandFailed) return error.message;
       // A check that cannot be made, as for lack of memory, says nothing about the command.
-      if (isOfSystem(error)) return null;
+      if (isOfSystem(error) || isOfSystem((error as Error).cause)) return null;
+      if (error instanceof UsageError || error instanceof CommandFailed) return error.message;
       throw error;
     }
   }

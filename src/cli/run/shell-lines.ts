@@ -17,6 +17,20 @@ interface LineOptions {
 }
 
 /**
+ * The shell enters the directory itself, as the command's user. That may wait for the mount, and if a deploy has
+ * removed the directory, the line still runs.
+ */
+export function shellLine(line: string, { cwd, env, user }: Pick<Launch, "cwd" | "env" | "user">): Launch {
+  return {
+    file: "/bin/sh",
+    args: ["-c", 'cd -- "$0" 2>/dev/null; exec /bin/sh -c "$1"', cwd, line],
+    cwd: "/",
+    env,
+    user,
+  };
+}
+
+/**
  * Resolves with what has gone wrong, or with null. In a supervisor, it must be detached, or the command's user would
  * share a terminal with root. In a keeper it must not, or it would be killed as a part of the command.
  */
@@ -30,15 +44,17 @@ export async function runCleanup(
   );
 }
 
-/** For a keeper, whose namespaces it needs. The shell enters the directory, since that may wait for the mount. */
+/** For a keeper, whose namespaces it needs. */
 export async function runHealthCheck(
   line: string,
   launch: Launch,
   timeoutMs: number,
 ): Promise<string | null> {
-  const args = ["-c", 'cd -- "$0" 2>/dev/null; exec /bin/sh -c "$1"', launch.cwd, line];
-  const check = { ...launch, file: "/bin/sh", args, cwd: "/" };
-  const failure = await runLine(check, { timeoutMs, isDetached: false, showsOutput: false });
+  const failure = await runLine(shellLine(line, launch), {
+    timeoutMs,
+    isDetached: false,
+    showsOutput: false,
+  });
   return failure && `it ${failure}`;
 }
 

@@ -14,6 +14,7 @@ import { listenAt } from "../../library/for-products/files.js";
 import type { Peers } from "../ownership/peers.js";
 import type { Supervisor } from "../ownership/supervisor.js";
 import type { Term } from "../ownership/term.js";
+import { codeOf } from "../store/connection.js";
 import { BACKLOG_LIMITS, Backlog } from "./backlog.js";
 import { Client } from "./client.js";
 import { Gate } from "./gate.js";
@@ -167,7 +168,7 @@ export class Forwarder {
       claim,
       unreachable:
         reply instanceof Error && !hasNone
-          ? `the owner's relay port ${dialed.address} cannot be reached (${reply.message}): give all machines a --relay-port that the firewall lets through`
+          ? `the owner's relay port ${dialed.address} cannot be reached (${causeOf(reply)}): give all machines a --relay-port that the firewall lets through`
           : null,
       mismatch: difference
         ? `the owner has ${difference} forwarded ports: give all machines the same --forward flags`
@@ -274,7 +275,7 @@ export class Forwarder {
     if (clearance === null) return notRunning;
     const server = await connectToTarget(target, client.origin, this.#ports);
     if (server instanceof Error)
-      return `the command cannot be reached at ${hostPortText(target)} (${server.message}): make it listen there, or correct --forward`;
+      return `the command cannot be reached at ${hostPortText(target)} (${causeOf(server)}): make it listen there, or correct --forward`;
     if (term.clearance !== clearance || client.isGone) {
       server.destroy();
       return notRunning;
@@ -296,7 +297,7 @@ export class Forwarder {
     if (this.#watchedTerms.has(term)) return;
     this.#watchedTerms.add(term);
     term.signal.addEventListener("abort", () => {
-      if (term.hasGivenUp)
+      if (term.hasGivenUp || term.isStuck)
         for (const [client, link] of this.#clients) if (link?.term === term) client.reset();
     });
   }
@@ -321,7 +322,7 @@ export class Forwarder {
     }
     dialed.socket.destroy();
     return reply instanceof Error
-      ? `the owner cannot be reached at ${dialed.address} (${reply.message})`
+      ? `the owner cannot be reached at ${dialed.address} (${causeOf(reply)})`
       : "the owner has not reached the command: look at its log";
   }
 
@@ -341,6 +342,11 @@ export class Forwarder {
     dialed.socket.once("close", () => this.#relayed.delete(dialed.socket));
     return { ...dialed, address: hostPortText({ host, port }) };
   }
+}
+
+/** The message of a failed connection has its source port, so the same problem would read differently each time. */
+function causeOf(error: Error): string {
+  return String(codeOf(error) ?? error.message);
 }
 
 /** The client's address, unless that means something else on another machine, or on another link. */

@@ -115,6 +115,11 @@ export class Term {
     return this.signal.aborted && !this.#state.isReleased;
   }
 
+  /** Whether it has left behind a command that it could not kill (M21). */
+  get isStuck(): boolean {
+    return this.#state.isStuck;
+  }
+
   get hasRunCommand(): boolean {
     return this.#state.hasRunCommand;
   }
