@@ -114,11 +114,14 @@ export async function untilMended(world: DatabaseCluster, reach: Reach): Promise
     const well = (await Promise.all(world.serving.map(isWell))).filter(Boolean);
     goodLooks = well.length === world.holders.length ? goodLooks + 1 : 0;
   }
-  assert.equal(
-    new Set(world.serving.map(({ machine }) => machine.digest())).size,
-    1,
-    "agreement: digests differ",
-  );
+  // A program that goes on writing can have one replica a slot ahead of another.
+  const digests = new Map<number, unknown>();
+  for (const { replica, machine } of world.serving) {
+    const { appliedUpTo } = replica.status();
+    const digest = machine.digest();
+    assert.equal(digest, digests.get(appliedUpTo) ?? digest, "agreement: digests differ");
+    digests.set(appliedUpTo, digest);
+  }
   if (world.damageReports.length > 0) reach("damage is found and mended");
 }
 
