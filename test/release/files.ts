@@ -149,7 +149,9 @@ describe("a real cluster", () => {
       ...text.matchAll(/\b((?:etcd|synod|grpc_server|process|nodejs)_\w+)(\{[^}]*)?/g),
     ]);
     assert.ok(used.length > 40);
-    for (const [, name, selector = ""] of used.filter(([, each]) => !OF_THE_DATABASE.test(each!))) {
+    // test/volume/fitness.system.test.ts looks for those of a volume.
+    const isOfEtcd = (name: string) => !OF_THE_DATABASE.test(name) && !name.startsWith("synod_volume_");
+    for (const [, name, selector = ""] of used.filter(([, each]) => isOfEtcd(each!))) {
       const line = lines.find((each) => each.startsWith(`${name} `) || each.startsWith(`${name}{`));
       assert.ok(line, `no metric ${name}`);
       const labels = [...selector.matchAll(/(\w+)[=!]/g)].map(([, label]) => label!);

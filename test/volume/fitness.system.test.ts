@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { mkdirSync, readdirSync, renameSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, describe, test } from "node:test";
-import { PROGRAM } from "../support/checkout.js";
+import { PROGRAM, readText } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { run, startSynod, stopAll } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
@@ -140,6 +140,12 @@ test("three supervisors", (t) => {
       await hosts.untilSound();
       await hosts.switchOver(1);
       assert.equal(await count(3), "3");
+    });
+
+    await t.test("a supervisor has every metric of a volume that the alerts use", async () => {
+      const metrics = (await hosts.get(1, "/metrics"))!;
+      for (const name of readText("deploy/alerts.yaml").match(/synod_volume_\w+/g)!)
+        assert.ok(metrics.includes(`\n${name} `), name);
     });
 
     await t.test(
