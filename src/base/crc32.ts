@@ -62,3 +62,10 @@ export function crc32(bytes: Uint8Array, seed = 0, from = 0, to = bytes.length):
   for (; at < to; at += 1) crc = (crc >>> 8) ^ TABLE[(crc ^ bytes[at]!) & 0xff]!;
   return ~crc >>> 0;
 }
+
+/** The four bytes, as a little-endian number, that turn the checksum `before` into `wanted` when they are appended. */
+export function endingOfCrc32(before: number, wanted: number): number {
+  let crc = ~wanted;
+  for (let bit = 0; bit < 32; bit += 1) crc = crc < 0 ? ((crc ^ POLYNOMIAL) << 1) | 1 : crc << 1;
+  return (crc ^ ~before) >>> 0;
+}

@@ -48,6 +48,8 @@ export const SINCE = {
   readsWithPromise: 8,
   /** The tables of a volume have format 2. */
   volumeFormat2: 11,
+  /** The snapshots of a database leave out its free pages, since no writer builds on what those hold. */
+  omittedPages: 11,
 } as const;
 
 /** The first release with each version. */

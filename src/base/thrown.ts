@@ -19,3 +19,8 @@ export function isForeseen(error: unknown): error is Error & { readonly code: st
   const code = isError(error) && "code" in error ? error.code : undefined;
   return typeof code === "string" && !code.startsWith("ERR_");
 }
+
+/** The `code` of an error, if it has one. */
+export function codeOf(error: unknown): unknown {
+  return (error as { readonly code?: unknown } | null)?.code;
+}

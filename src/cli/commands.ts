@@ -181,9 +181,9 @@ export const COMMANDS: readonly CommandEntry[] = [
   },
   {
     name: "volume",
-    description: "Imports the files of an existing program, for synod run",
+    description: "Imports, restores or salvages the files of synod run",
     programFlags: [],
-    load: async () => (await import("./run/volume-command.js")).volumeCommand(),
+    load: async () => (await import("./volume/volume-command.js")).volumeCommand(),
   },
   {
     name: "admin",

@@ -1,6 +1,5 @@
 // Turns a backup into an ordinary SQLite file.
 import { writeNewFile } from "../sql/files/new-file.js";
-import { applicationIdIn, HEADER_BYTES } from "./blocks/blocks.js";
 import { ChunkReader } from "./blocks/files/chunk-reader.js";
 
 /**
@@ -19,18 +18,6 @@ export async function extractDatabase(backup: string, path: string): Promise<voi
       return writeNewFile(path, async (file) => {
         for await (const chunk of plainFileIn(reader)) await file.writeFile(chunk);
       });
-    }),
-  );
-}
-
-/** What `PRAGMA application_id` says of the database in a backup. It is 0 for the backups of other products. */
-export async function applicationIdOfBackup(backup: string): Promise<number> {
-  const { withBackup } = await import("../library/for-products/storage.js");
-  const { plainFileIn, SNAPSHOT_MARK } = await import("./replica/pages/state/snapshot-format.js");
-  return withBackup(backup, (opened) =>
-    ChunkReader.over(opened.state(), async (reader) => {
-      if (!(await reader.startsWith(SNAPSHOT_MARK))) return 0;
-      return applicationIdIn(await ChunkReader.over(plainFileIn(reader), (file) => file.take(HEADER_BYTES)));
     }),
   );
 }

@@ -85,9 +85,12 @@ export function openServedDatabase(options: DatabaseOptions): ServedDatabase {
 }
 
 /** For `synod run`, whose synchronous reads need the replica in another thread. */
-export function openSupervisedDatabase(options: DatabaseOptions): ReplicatedDatabase & SupervisorCalls {
+export function openSupervisedDatabase(
+  options: DatabaseOptions,
+  checksumModule?: Setup["checksumModule"],
+): ReplicatedDatabase & SupervisorCalls {
   const split = splitOptions(withAbsolutePaths(options, IN_MEMORY));
-  const { database, replica } = start(split, startInThread);
+  const { database, replica } = start(split, (setup) => startInThread({ ...setup, checksumModule }));
   return Object.assign(database, supervisorCallsOf(replica));
 }
 

@@ -181,7 +181,7 @@ export const SHIFTS = {
   volume: {
     needs: ["fuse", "volume_programs"],
     commands: [],
-    tests: ["test/volume/"],
+    tests: ["test/volume/", "test/volume/offline.system.test"],
     searches: ["volume"],
   },
 } satisfies Record<string, Part>;

@@ -10,6 +10,7 @@ import { DATABASE } from "../../src/database/product.js";
 import { OBJECTS, SHARDED_OBJECTS } from "../../src/objects/offline/products.js";
 import { SERVER } from "../../src/server/product.js";
 import { LOGGED_SQL, NAMED_SQL } from "../../src/sqlite/products.js";
+import { VOLUME } from "../../src/volume/product.js";
 import { PROGRAM } from "../support/checkout.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { fingerprint } from "./own-member.js";
@@ -21,6 +22,7 @@ const PAGES = "database/state-1.pages";
 /** For each product: its recording, the file with its state, and what `status` says about that. */
 const RECORDINGS = new Map([
   [SERVER, { recording: "alone", file: "store/data.mdb", state: /, in the store/ }],
+  [VOLUME, { recording: "volume/stopped", file: PAGES, state: /slot [1-9]\d*, in the database, / }],
   [DATABASE, { recording: "pages/data", file: PAGES, state: /slot [1-9]\d*, in the database, / }],
   [
     LOGGED_SQL,
@@ -34,7 +36,7 @@ const RECORDINGS = new Map([
 
 function unpacked(recording: string): string {
   const folder = scratchFolder();
-  unpackDirectory(join(released("0.7.0"), recording), folder);
+  unpackDirectory(join(released(recording.startsWith("volume") ? "0.8.0" : "0.7.0"), recording), folder);
   return folder;
 }
 
@@ -116,7 +118,7 @@ test("a database whose pages were deleted has a problem", () => {
 
 test("the folder of another product does not change whose directory it is", async () => {
   for (const [product, { recording }] of RECORDINGS) {
-    if (product === DATABASE) continue;
+    if (product === DATABASE || product === VOLUME) continue;
     const dataDir = unpacked(recording);
     mkdirSync(join(dataDir, "database"));
     // The first is left by a mistaken `openDatabase`.

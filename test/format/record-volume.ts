@@ -27,6 +27,7 @@ const IN_THE_SNAPSHOT = `
   seq 4000 >chunks; seq 4000 | head -c 4096 >one-chunk; seq 4000 >truncated; seq 4000 >overwritten
   echo start >sparse; truncate -s 1M sparse; echo middle >>sparse; truncate -s 2M sparse
   truncate -s 1T huge; echo end >>huge
+  seq 9000 >punched; fallocate --punch-hole -o 100 -l 20000 punched
   echo short >grown; truncate -s 10000 grown
   yes stale | head -c 200K >half-swept
   echo linked >linked; ln linked a/b/hard; ln linked unlinked-name

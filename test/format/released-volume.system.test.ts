@@ -67,7 +67,8 @@ for (const version of ["0.8.0"]) {
       await prepare(unpacked(), volume.dataDir);
       const { status, stdout, stderr } = await synod(volume.args(`${ATTRIBUTES}; ${CONTENTS}; ${CHANGES}`));
       assert.equal(status, 0, stderr);
-      assert.deepEqual(linesOf(stdout), [...expected.attributes, ...expected.contents]);
+      // Release 0.8.0 has listed a directory from its oldest entry on.
+      assert.deepEqual(linesOf(stdout).sort(), [...expected.attributes, ...expected.contents].sort());
       // Only an owner that has not released the volume is waited for (M6).
       const takeover =
         source === STOPPED ? `epoch ${expected.epoch + 2}$` : `epoch ${expected.epoch + 1}, and waits 2 s`;

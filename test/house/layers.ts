@@ -35,7 +35,7 @@ export const LAYOUT: Layout = {
     ),
     "src/status-page": inSource("library/admin playground/page"),
     "src/volume": inSource(
-      "database/index.ts database/program/supervisor-api.ts library/for-products transport/tls/peer-tls.ts base",
+      "database/index.ts database/product.ts database/offline database/program/supervisor-api.ts library/for-products transport/tls/peer-tls.ts base",
     ),
     "src/server": inSource("library/for-products transport paxos base"),
     "src/testing": inSource("objects library playground paxos runtime base"),
@@ -57,10 +57,14 @@ export const LAYOUT: Layout = {
     "src/base": [],
     // The commands of one product import nothing of another.
     "src/cli/etcd": inSource(`server client cli/playground playground ${IN_ANY_COMMAND}`),
-    "src/cli/run": inSource(`volume database cli/sql ${IN_ANY_COMMAND}`),
-    "src/cli/sql": inSource(`volume/store/schema.ts database sql ${IN_ANY_COMMAND}`),
+    "src/cli/volume": inSource(`volume database sql/queries cli/run cli/recovery ${IN_ANY_COMMAND}`),
+    "src/cli/run": inSource(`volume database ${IN_ANY_COMMAND}`),
+    "src/cli/sql": inSource(`volume/store/schema.ts database sql cli/recovery ${IN_ANY_COMMAND}`),
+    "src/cli/recovery": inSource(`volume database ${IN_ANY_COMMAND}`),
     "src/cli/stored": inSource("server/wording.ts cli/failures.ts library base"),
-    "src/cli/daemon": inSource("cli/variables.ts cli/format cli/failures.ts library transport/tls base"),
+    "src/cli/daemon": inSource(
+      "database/program/api.ts sql/api/listen-options.ts cli/variables.ts cli/format cli/failures.ts library transport/tls base",
+    ),
     "src/cli/format": inSource("cli/failures.ts library base"),
     "src/sqlite/named-commands": inSource("sqlite/shared sql library/for-products runtime base"),
     // Each of these runs in a thread of its own, so none imports another.
@@ -79,10 +83,11 @@ export const LAYOUT: Layout = {
       "cli status-page volume server testing objects drizzle database sqlite sql client index.ts library playground transport paxos runtime base",
     ),
     "src/cli": words(
-      "snapshot copy-back offline admin run etcd sql playground stored daemon variables.ts format failures.ts",
+      "snapshot copy-back offline admin volume run etcd sql recovery playground stored daemon variables.ts format failures.ts",
     ),
     "src/cli/etcd": words("dev migrate serve client print"),
-    "src/volume": words("forward ownership copy fuse files store"),
+    "src/cli/run": words("mount command system"),
+    "src/volume": words("forward ownership offline copy fuse files store"),
     "src/server": words("member etcd inspect backup lmdb kv wording.ts"),
     "src/server/etcd": words("metrics listener services auth calls"),
     "src/server/kv": words(
@@ -92,10 +97,10 @@ export const LAYOUT: Layout = {
     "src/objects/shards": words(
       "threads assembly.ts sharded-node.ts readiness.ts status.ts hub.ts shard-options.ts data-form.ts metrics.ts backups placement routing host mesh wording.ts",
     ),
-    "src/database": words("salvage client program replica worker border tasks engine blocks"),
+    "src/database": words("offline salvage client program replica worker border tasks engine blocks"),
     "src/database/replica": words("serving sessions workers pages"),
     "src/database/replica/pages": words("pages.ts proposing machine.ts store.ts plain-files.ts state saved"),
-    "src/database/blocks": words("sharing changes files sizes.ts blocks.ts"),
+    "src/database/blocks": words("sharing changes files free-list.ts sizes.ts blocks.ts"),
     "src/sqlite": words("named-commands create-database shared"),
     "src/sqlite/create-database": words("sessions machine statements"),
     "src/sqlite/shared": words("state migrations files native text"),

@@ -148,7 +148,7 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
   "A client that has not come through loopback": [supervisors("each port carries a large stream")],
   "The relay port takes only": [supervisors("the relay port takes no stranger")],
   "The mount has nosuid": [WITH_USER],
-  "The command inherits no": [WITH_USER, inFile("src/cli/run/launch")("the command gets no keys")],
+  "The command inherits no": [WITH_USER, inFile("src/cli/run/command/launch")("the command gets no keys")],
   "Without --user": ADVICE,
   "A supervisor that is root": [inFile("test/volume/surroundings.system")("M12: only the command")],
   "snapshot extract writes nothing": [inFile("test/volume/files.system")("extract writes nothing")],

@@ -83,7 +83,9 @@ test("the server and its commands call no member a replica or a node", () => {
     // The playground runs the protocol, and no server.
     "Five replicas of Synod's protocol",
   ];
-  const ofServer = sourcesIn("server", "cli").filter((path) => !/^src\/cli\/(?:sql|run|admin)\//.test(path));
+  const ofServer = sourcesIn("server", "cli").filter(
+    (path) => !/^src\/cli\/(?:sql|run|volume|recovery|admin|daemon\/replica)\//.test(path),
+  );
   assert.deepEqual(linesWith(/\breplicas?\b/, ofServer, right), []);
   // These commands also read the directories of objects.
   const paths = sourcesIn("server", "cli").filter((path) => !/^src\/cli\/(offline|snapshot)\//.test(path));

@@ -3,13 +3,12 @@ import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { openDatabase } from "../../src/database/index.js";
 import { ROOT, readText } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
 import { run, startSynod } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
-import { LoneVolume, synod } from "./lone.js";
+import { changeTables, LoneVolume, synod } from "./lone.js";
 
 const TREE = JSON.stringify(join(ROOT, "src/paxos"));
 const EVERY_KIND = `
@@ -86,7 +85,7 @@ test("a directory is refused until it is imported, and comes out of a backup as 
   assert.equal(await inFolder(out, ordinary), await inFolder(`${volume.path}.before-synod`, ordinary));
 
   const restored = new LoneVolume();
-  assert.equal((await synod(["sql", "restore", backup, "--data-dir", restored.dataDir])).status, 0);
+  assert.equal((await synod(["volume", "restore", backup, "--data-dir", restored.dataDir])).status, 0);
   assert.equal(await restored.shell(exact), original);
 
   const serving = await synod(
@@ -130,7 +129,7 @@ test("extract writes nothing outside its directory, whatever names the backup ha
     "DELETE FROM volume_entries WHERE inode = 3; UPDATE volume_entries SET inode = 1 WHERE inode = 4",
   ];
   for (const sql of changes) {
-    await change(volume, sql);
+    await changeTables(volume, sql);
     const { stderr } = await synod(["snapshot", "extract", volume.dataDir, join(volume.folder, "out")]);
     assert.match(stderr, /has an entry that no volume can have/, sql);
     assert.deepEqual([readdirSync(outside), readdirSync(volume.folder).sort()], [[], ["data", "volume"]]);
@@ -139,19 +138,9 @@ test("extract writes nothing outside its directory, whatever names the backup ha
 
 test("an ordinary database is refused, and stays as it is", async () => {
   const volume = new LoneVolume();
-  await change(volume, "CREATE TABLE notes (text)");
+  await changeTables(volume, "CREATE TABLE notes (text)");
   const { status, stderr } = await synod(volume.args("true"));
   assert.equal(status, 1);
   assert.match(stderr, /this is an ordinary database/);
-  await assert.rejects(change(volume, "SELECT * FROM volume_head"), /no such table/);
+  await assert.rejects(changeTables(volume, "SELECT * FROM volume_head"), /no such table/);
 });
-
-async function change({ dataDir }: LoneVolume, sql: string) {
-  const database = openDatabase({ dataDir });
-  try {
-    await database.ready();
-    database.connectSync().exec(sql);
-  } finally {
-    await database.close();
-  }
-}

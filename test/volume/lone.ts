@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { openDatabase } from "../../src/database/index.js";
 import { PROGRAM } from "../support/checkout.js";
 import { type Running, run, type StartOptions, startSynod } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
@@ -37,5 +38,16 @@ export class LoneVolume {
     assert.equal(status, 0, `${stdout}\n${stderr}`);
     assert.ok(!isMounted(this.path), "the volume is still mounted");
     return stdout;
+  }
+}
+
+/** Runs SQL on the database of a stopped supervisor. */
+export async function changeTables({ dataDir }: LoneVolume, sql: string): Promise<void> {
+  const database = openDatabase({ dataDir });
+  try {
+    await database.ready();
+    database.connectSync().exec(sql);
+  } finally {
+    await database.close();
   }
 }

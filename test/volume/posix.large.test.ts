@@ -8,13 +8,13 @@ import { LoneVolume } from "./lone.js";
 
 const SEED = Number(process.env.SEED ?? 1);
 
-test("fsx finds no wrong byte in reads, writes, mappings and truncations", async () => {
+test("fsx finds no wrong byte in reads, writes, mappings, truncations and holes", async () => {
   const volume = new LoneVolume();
   const config = join(volume.folder, "fsx.toml");
   // Most reads would otherwise come from the kernel's cache.
   writeFileSync(
     config,
-    "flen = 2000000\n[weights]\nfsync = 1\nclose_open = 1\nposix_fadvise = 10\ninvalidate = 1\n",
+    "flen = 2000000\n[weights]\nfsync = 1\nclose_open = 1\nposix_fadvise = 10\ninvalidate = 1\nposix_fallocate = 3\npunch_hole = 3\n",
   );
   const output = await volume.shell(
     `${await fromCrates("fsx", "0.3.2")} -N 20000 -S ${SEED} -f ${config} -P ${volume.folder} file 2>&1`,
@@ -22,12 +22,12 @@ test("fsx finds no wrong byte in reads, writes, mappings and truncations", async
   assert.match(output, /All operations completed A-OK/);
 });
 
-test("pjdfstest passes, apart from what needs a remount, a second file system, a limit of links or fallocate", async (t) => {
+test("pjdfstest passes, apart from what needs a remount, a second file system or a limit of links", async (t) => {
   const volume = new LoneVolume();
   chmodSync(volume.folder, 0o755);
   const config = join(volume.folder, "pjdfstest.toml");
   const lines = [
-    ...["[features]", "rename_ctime = {}", "utime_now = {}", "utimensat = {}"],
+    ...["[features]", "posix_fallocate = {}", "rename_ctime = {}", "utime_now = {}", "utimensat = {}"],
     ...["[settings]", "naptime = 0.01", "allow_remount = false"],
     ...["[dummy_auth]", 'entries = [["nobody", "nogroup"], ["daemon", "daemon"], ["bin", "bin"]]'],
   ];

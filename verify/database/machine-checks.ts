@@ -1,5 +1,6 @@
 // What must hold for the page machines, whoever writes to them.
 import assert from "node:assert/strict";
+import { latin1OfBytes } from "../../src/base/latin1.js";
 import {
   BLOCK_BYTES,
   type BlockSource,
@@ -10,6 +11,7 @@ import {
 } from "../../src/database/blocks/blocks.js";
 import type { Entry } from "../../src/database/blocks/changes/entry.js";
 import type { PageMachine } from "../../src/database/replica/pages/machine.js";
+import { MARKS } from "../../src/database/replica/pages/state/snapshot-format.js";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { isBusy } from "../../src/library/replica/calls/errors.js";
 import { MemoryDisk } from "../../src/library/wal/memory-disk.js";
@@ -61,6 +63,22 @@ export function watchMachine(world: DatabaseCluster, { id, machine, replica }: P
   machine.restore = async (chunks, meta) => {
     await restore(chunks, meta);
     if (machine.durable.state.summary.staged !== null) reach("a snapshot with pieces is installed");
+  };
+}
+
+/** Calls `onInstalled` for each state that the machine gets without its free pages (rule 10). */
+export function watchOmissions({ machine }: PageLife, onInstalled: () => void): void {
+  const restore = machine.restore.bind(machine);
+  machine.restore = async (chunks, meta) => {
+    let head = "";
+    async function* watched(): AsyncGenerator<Uint8Array> {
+      for await (const chunk of chunks) {
+        if (head.length < MARKS.whole.length) head += latin1OfBytes(chunk.subarray(0, MARKS.whole.length));
+        yield chunk;
+      }
+    }
+    await restore(watched(), meta);
+    if (head.startsWith(MARKS.withOmissions)) onInstalled();
   };
 }
 

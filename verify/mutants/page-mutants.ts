@@ -191,6 +191,22 @@ const SQL_BUGS: readonly Mutant[] = [
     caughtBy: { search: "database", check: "keepsCommits" },
   },
   {
+    name: "free pages",
+    what: "rule 10: the patch of a page that was free builds on its old bytes",
+    file: "src/database/blocks/changes/overlay.ts",
+    find: "this.#reused.has(block)",
+    replace: "false",
+    caughtBy: { search: "database", check: "neverRefuses" },
+  },
+  {
+    name: "free list",
+    what: "rule 10: a writer takes a trunk that it has not written for one that it has not touched",
+    file: "src/database/blocks/free-list.ts",
+    find: "(block) => block === untouched",
+    replace: "(block) => !isWritten(block)",
+    caughtBy: { tests: "src/database/replica/pages/free-pages.search.test.ts" },
+  },
+  {
     name: "pages unknown repeated",
     what: "rule 5: a statement runs again although its entry may have been applied",
     file: "src/database/replica/sessions/writers.ts",

@@ -209,7 +209,7 @@ export class FlawedMachines {
       commands.running!.hasMoved = true;
       await stage.world.sleep(MOVE_MS);
       assert.equal(commands.running?.hasMoved, false, "mountsAnew: the command is to run on a new mount");
-      stage.reach("a volume whose path has moved is mounted anew");
+      stage.reach("a volume whose path has moved is remounted");
     },
     stop: async (): Promise<void> => {
       const { world, dice, reach } = this.#run.stage;

@@ -18,6 +18,8 @@ export class Refused extends Error {}
 
 export interface Stat extends Omit<Facts, "bytes"> {
   readonly size: number;
+  /** Of 512 bytes each. */
+  readonly blocks: number;
 }
 
 export interface Caller {
@@ -52,6 +54,7 @@ function statAt(bytes: Buffer, at: number): Stat {
   return {
     id: bytes.readUIntLE(at, 6),
     size: bytes.readUIntLE(at + 8, 6),
+    blocks: bytes.readUIntLE(at + 16, 6),
     mtime: mtime < MAX_SET_TIME ? mtime : null,
     mode: bytes.readUInt32LE(at + 60),
     links: bytes.readUInt32LE(at + 64),
@@ -61,11 +64,11 @@ function statAt(bytes: Buffer, at: number): Stat {
 }
 
 export class Kernel {
-  readonly #send: (request: Uint8Array) => Promise<Uint8Array | null>;
+  readonly #send: (request: Buffer) => Promise<Uint8Array | null>;
   /** By inode. */
   readonly lookups = new Map<number, number>();
 
-  constructor(send: (request: Uint8Array) => Promise<Uint8Array | null>) {
+  constructor(send: (request: Buffer) => Promise<Uint8Array | null>) {
     this.#send = send;
   }
 
@@ -175,12 +178,21 @@ export class Kernel {
     ]);
   }
 
+  /** `mode` is that of `fallocate`. */
+  allocate(id: number, position: number, length: number, mode: number): Promise<unknown> {
+    return this.#ask(43, id, [struct(32, [8, 8, position], [16, 8, length], [24, 4, mode])]);
+  }
+
   sync(id: number, isOfDirectory: boolean): Promise<unknown> {
     return this.#ask(isOfDirectory ? 30 : 20, id, [struct(16)]);
   }
 
-  /** Reads the whole directory, so many bytes at a time. */
-  async list(id: number, maxBytes: number): Promise<Listed[]> {
+  /** Reads the whole directory, so many bytes at a time. `between` gets what it has so far. */
+  async list(
+    id: number,
+    maxBytes: number,
+    between?: (listed: readonly Listed[]) => Promise<void>,
+  ): Promise<Listed[]> {
     const listed: Listed[] = [];
     for (;;) {
       const bytes = await this.#ask(28, id, [
@@ -196,6 +208,7 @@ export class Kernel {
           type: bytes.readUInt32LE(at + 20) << 12,
         });
       }
+      await between?.(listed);
     }
   }
 }

@@ -57,6 +57,10 @@ export class Tree {
     return tree;
   }
 
+  withZeros(id: number, from: number, to: number): Tree {
+    return this.with(id, { bytes: Uint8Array.from(this.node(id).bytes).fill(0, from, to), mtime: null });
+  }
+
   /** Each path from `id` on, with its inode. */
   paths(id: number, path = ""): [string, number][] {
     const below = [...this.node(id).entries].flatMap(([name, child]) => this.paths(child, `${path}/${name}`));

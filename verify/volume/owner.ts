@@ -1,12 +1,16 @@
 // An owner without a supervisor: the shipped file system on one machine, under the simulated kernel.
 import assert from "node:assert/strict";
+import { codeOf } from "../../src/base/thrown.js";
 import { FileSystem } from "../../src/volume/files/file-system.js";
 import type { VolumeSizes } from "../../src/volume/files/sizes.js";
 import { answer } from "../../src/volume/fuse/answers.js";
-import { type Connection, codeOf, isPassing, persist, type Run } from "../../src/volume/store/connection.js";
+import { checkVolume } from "../../src/volume/offline/check.js";
+import { type Connection, isPassing, persist, type Run } from "../../src/volume/store/connection.js";
+import { commitAsOwner } from "../../src/volume/store/owner-commit.js";
 import { CHUNK_BYTES } from "../../src/volume/store/records.js";
 import { Tables } from "../../src/volume/store/tables.js";
 import { EpochLost, readTenure } from "../../src/volume/store/tenure.js";
+import { upgradeVolume } from "../../src/volume/store/upgrade.js";
 import { trace } from "../search/current-run.js";
 import { Kernel } from "./kernel.js";
 import type { Host } from "./machines.js";
@@ -61,7 +65,7 @@ export class Owner {
   }
 
   /** Resolves with null if another owner has taken over since it read the epoch. */
-  async takeOver(name: string): Promise<Kernel | null> {
+  async takeOver(name: string, upgrades: boolean): Promise<Kernel | null> {
     const { thread: clock } = this.#host;
     const { signal } = this.#term;
     const connection = this.#connection;
@@ -84,6 +88,8 @@ export class Owner {
     try {
       const files = await FileSystem.takeOver(ports, claim, { uid: 0, gid: 0 });
       await files.sweepLeftovers();
+      if (upgrades)
+        await commitAsOwner(ports, (run) => upgradeVolume(run, { epoch: claim.epoch, hostname: "host" }));
       trace?.(`machine ${this.#host.life.id} owns epoch ${claim.epoch}`);
       return new Kernel((request) => clock.call(() => answer(files, request)));
     } catch (error) {
@@ -91,6 +97,15 @@ export class Owner {
       this.#term.abort();
       return null;
     }
+  }
+
+  /** What `synod check` would say. Each of its statements sees one state, so others may commit meanwhile. */
+  async checkTables(): Promise<void> {
+    const { thread: clock } = this.#host;
+    const flaws = await checkVolume((sql, ...values) =>
+      persist(clock, this.#term.signal, () => this.#connection.read(sql, ...values)),
+    );
+    if (flaws.length > 0) this.#fail(new Error(`soundTables: ${flaws.join("; ")}`));
   }
 
   async rowCounts(): Promise<string> {

@@ -13,9 +13,13 @@ const MAX_POSITION = 8 * CHUNK_BYTES;
 const MAX_PATHS = 12;
 /** Names are raw bytes, so one of these is invalid UTF-8. */
 const NAMES = ["a", "b", "c", "\xff\x01'", "n".repeat(255)];
+const TEMPORARY_NAME = "temporary";
 const LISTING_BYTES = [280, 400, 4096];
 const NO_REPLACE = 1;
 const EXCHANGE = 2;
+const KEEP_SIZE = 1;
+const PUNCH_HOLE = 2;
+const ZERO_RANGE = 16;
 const FIFO = 0o010000;
 
 export class Program {
@@ -23,8 +27,8 @@ export class Program {
   readonly #dice: Dice;
   readonly #reach: Reach;
   readonly history: Tree[];
-  /** The state after a write that may be stored already, and waits for its answer. */
-  unanswered: Tree | null = null;
+  /** The states that may be stored already, by an operation that waits for its answer. */
+  unanswered: readonly Tree[] = [];
   /** The index of the last state that a sync has confirmed. */
   synced = 0;
   /** The owner's disk has no room, so what would grow may be refused. */
@@ -51,9 +55,11 @@ export class Program {
       rename: 3,
       write: 8,
       truncate: 3,
+      allocate: 2,
       set: 1,
       look: 4,
       list: 1,
+      walk: 1,
       forget: 2,
     };
     const action = dice.weighted(weights);
@@ -65,9 +71,11 @@ export class Program {
       rename: () => this.#rename(),
       write: () => this.#write(),
       truncate: () => this.#truncate(),
+      allocate: () => this.#allocate(),
       set: () => this.#setAttributes(),
       look: () => this.#look(),
       list: () => this.#list(),
+      walk: () => this.#walk(),
       forget: () => this.#forget(),
     };
     await actions[action]();
@@ -125,7 +133,7 @@ export class Program {
     return this.#tree.factsOf(id, ROOT).links > 0 ? id : ROOT;
   }
 
-  async #create(): Promise<void> {
+  #create(): Promise<void> {
     const dice = this.#dice;
     const directory = this.#directory();
     const name = dice.chance(0.03) ? "n".repeat(256) : dice.pick(NAMES);
@@ -138,6 +146,11 @@ export class Program {
       Mode.symlink | 0o777,
       FIFO | 0o600,
     ]);
+    return this.#createAt(directory, name, mode);
+  }
+
+  async #createAt(directory: number, name: string, mode: number): Promise<void> {
+    const dice = this.#dice;
     const target = typeOf({ mode }) === Mode.symlink ? dice.pick(NAMES) : "";
     const caller = { uid: dice.below(3), gid: dice.below(3) };
     const parent = this.#tree.node(directory);
@@ -226,9 +239,9 @@ export class Program {
     const after = before.withWrite(id, position, bytes);
     // A write with `O_DSYNC` is stored before it is answered. On a full disk it could be refused instead.
     const isSynced = !this.isDiskFull && dice.chance(0.1);
-    if (isSynced) this.unanswered = after;
+    if (isSynced) this.unanswered = [after];
     const written = await this.#expect(null, true, this.#kernel.write(id, position, bytes, isSynced));
-    this.unanswered = null;
+    this.unanswered = [];
     if (written === null) return this.#reach("a write is refused for lack of space");
     this.history.push(after);
     if (isSynced) this.synced = this.history.length - 1;
@@ -246,6 +259,30 @@ export class Program {
     // The old chunks may not be deleted yet.
     await this.#expect(null, false, this.#kernel.truncate(id, MAX_POSITION));
     this.history.push(this.#tree.withSize(id, MAX_POSITION));
+    await this.#compare(id);
+  }
+
+  async #allocate(): Promise<void> {
+    const id = this.#file();
+    if (id === undefined) return;
+    const before = this.#tree;
+    const mode = this.#dice.pick([0, KEEP_SIZE, PUNCH_HOLE | KEEP_SIZE, ZERO_RANGE, ZERO_RANGE | KEEP_SIZE]);
+    const position = this.#position(MAX_POSITION);
+    const end = position + 1 + this.#position(MAX_WRITE_BYTES);
+    // A hole may be made in steps, each of which ends with a chunk.
+    const steps: Tree[] = [];
+    for (let to = position + 1; to <= end && (mode & (PUNCH_HOLE | ZERO_RANGE)) !== 0; to += 1)
+      if (to === end || to % CHUNK_BYTES === 0) steps.push(before.withZeros(id, position, to));
+    const { length } = before.node(id).bytes;
+    const size = (mode & KEEP_SIZE) === 0 ? Math.max(length, end) : length;
+    this.unanswered = [...steps, (steps.at(-1) ?? before).withSize(id, size)];
+    const done = await this.#expect(
+      null,
+      size > length,
+      this.#kernel.allocate(id, position, end - position, mode),
+    );
+    if (done !== null) this.history.push(...this.unanswered);
+    this.unanswered = [];
     await this.#compare(id);
   }
 
@@ -272,11 +309,62 @@ export class Program {
     const found = describeFacts(await this.#kernel.facts(id));
     assert.equal(found, expected, `likeModel: a program finds ${found}, and not ${expected}`);
     if (typeOf(this.#tree.node(id)) !== Mode.file) return;
+    await this.#compareBlocks(id);
     const position = this.#position(MAX_POSITION);
     const length = this.#position(MAX_WRITE_BYTES);
     const part = this.#tree.node(id).bytes.subarray(position, position + length);
     const read = await this.#kernel.read(id, position, length);
     assert.ok(Buffer.from(read).equals(part), `likeModel: inode ${id} has other bytes from ${position} on`);
+  }
+
+  /** Whether the count is exact shows in the tables, since a chunk of zeros may or may not be stored. */
+  async #compareBlocks(id: number): Promise<void> {
+    const { bytes } = this.#tree.node(id);
+    const reported = (await this.#kernel.stat(id)).blocks * 512;
+    let used = 0;
+    for (let at = 0; at < bytes.length; at += CHUNK_BYTES) {
+      const chunk = bytes.subarray(at, at + CHUNK_BYTES);
+      if (chunk.some((byte) => byte !== 0)) used += chunk.length;
+    }
+    assert.ok(reported >= used, `likeModel: inode ${id} reports ${reported} bytes, but has ${used} in use`);
+    if (reported < bytes.length) this.#reach("a file reports its holes");
+  }
+
+  /** Lists a directory, and meanwhile saves its files again: by a rename, or by deleting and creating them. */
+  async #walk(): Promise<void> {
+    const dice = this.#dice;
+    const id = this.#directory();
+    const staying = new Set([".", "..", ...this.#tree.node(id).entries.keys()]);
+    const atFirst = staying.size;
+    const listed = await this.#kernel.list(id, LISTING_BYTES[0]!, async (soFar) => {
+      assert.ok(
+        soFar.length <= 2 * atFirst,
+        `listingEnds: directory ${id} has had ${atFirst} entries, and lists more`,
+      );
+      for (const [name, file] of this.#tree.node(id).entries) {
+        if (typeOf(this.#tree.node(file)) !== Mode.file || dice.chance(0.3)) continue;
+        if (dice.chance(0.7)) await this.#saveByRenaming(id, name);
+        else {
+          staying.delete(name);
+          await this.#remove(id, name);
+          await this.#createAt(id, name, Mode.file | 0o644);
+        }
+      }
+    });
+    for (const name of staying) {
+      const times = listed.filter((each) => each.name === name).length;
+      assert.equal(times, 1, `listsOnce: an entry of directory ${id} that stays is listed ${times} times`);
+    }
+  }
+
+  async #saveByRenaming(directory: number, name: string): Promise<void> {
+    await this.#createAt(directory, TEMPORARY_NAME, Mode.file | 0o644);
+    const id = await this.#lookUp(directory, TEMPORARY_NAME);
+    if (id === undefined || name === TEMPORARY_NAME || typeOf(this.#tree.node(id)) !== Mode.file) return;
+    await this.#lookUp(directory, name);
+    await this.#expect(null, false, this.#kernel.rename(directory, TEMPORARY_NAME, directory, name, 0));
+    this.history.push(this.#tree.withEntry(directory, TEMPORARY_NAME).withEntry(directory, name, id));
+    this.#reach("a file is saved by renaming during a listing");
   }
 
   async #list(): Promise<void> {

@@ -43,8 +43,7 @@ export class Survival {
 
   #stateLike(found: string): Tree {
     const last = this.#last;
-    const states =
-      last === null ? [NEW_VOLUME] : [...last.history, ...(last.unanswered ? [last.unanswered] : [])];
+    const states = last === null ? [NEW_VOLUME] : [...last.history, ...last.unanswered];
     const index = states.findLastIndex((tree) => tree.describe(ROOT) === found);
     assert.ok(index >= 0, `seenState: a successor finds files that the kernel has never seen:\n${found}`);
     if (last !== null) {

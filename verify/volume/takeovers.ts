@@ -78,7 +78,9 @@ export class TakeoverRun {
     owner.onTransaction = () => {
       for (const each of earlier) each.isChallenged = true;
     };
-    const kernel = await owner.during(() => owner.takeOver(`run ${this.#owners.length}`));
+    const upgrades = this.#stage.dice.chance(0.6);
+    const kernel = await owner.during(() => owner.takeOver(`run ${this.#owners.length}`, upgrades));
+    if (kernel !== null) await owner.during(() => owner.checkTables());
     const found = kernel && (await owner.during(() => describeMount(kernel)));
     if (kernel === null || found === null) return null;
     owner.program = this.#stage.survival.successorOn(kernel, found);

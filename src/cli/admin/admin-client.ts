@@ -7,8 +7,8 @@ import { printableLine } from "../../base/printable.js";
 import { messageOf } from "../../base/thrown.js";
 import { NotSent, sendRequest } from "../../library/node/network/http-request.js";
 import { asUtf8 } from "../../transport/tls/as-utf8.js";
+import { tokensIn } from "../daemon/replica/token.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { tokensIn } from "../sql/token.js";
 
 export interface AdminFlags {
   readonly json?: boolean;

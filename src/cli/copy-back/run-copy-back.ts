@@ -6,7 +6,7 @@ import { withTemporaryFile } from "../../library/node/backup/local-files.js";
 import { type ClientFlags, withConnection } from "../etcd/client/session.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { type Stage, StageLine } from "../format/stage-line.js";
-import { openRestored } from "../sql/restore.js";
+import { openRestored } from "../recovery/restore.js";
 import { ShellError } from "../sql/shell/answers.js";
 import { Connection } from "../sql/shell/connection.js";
 import { withReplica } from "../sql/shell/run-shell.js";
@@ -89,7 +89,7 @@ function withRestored(
   use: (copy: Connection) => Promise<void>,
 ): Promise<void> {
   return withTemporaryFile(async (dataDir) => {
-    const database = await openRestored(command, backup, dataDir, inspect);
+    const database = await openRestored(command, backup, dataDir, { whenReady: inspect });
     await use(new Connection(localTransport(database.fetch))).finally(() => database.close());
   });
 }

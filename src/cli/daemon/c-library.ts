@@ -1,6 +1,9 @@
 // Calls functions of Linux's C library, for the few things that Node.js does not offer.
 import { getSystemErrorName } from "node:util";
 
+/** Linux's value. */
+export const O_CLOEXEC = 0o2_000_000;
+
 type Value = number | bigint | Buffer;
 
 /** Calls a function that returns an `int`. */

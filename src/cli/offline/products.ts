@@ -13,6 +13,7 @@ import { SERVER } from "../../server/product.js";
 import { NO_NAMES, serverWording } from "../../server/wording.js";
 import { LOGGED_SQL, NAMED_SQL } from "../../sqlite/products.js";
 import { extractFile } from "../../sqlite/shared/offline.js";
+import { VOLUME } from "../../volume/product.js";
 import { CommandFailed } from "../failures.js";
 
 export const OWN_MACHINE: Product = {
@@ -24,8 +25,8 @@ export const OWN_MACHINE: Product = {
 };
 
 /**
- * Whatever none of them owns is of `OWN_MACHINE`. The database comes last, because opening it by mistake leaves its
- * empty files in the directory of another product.
+ * Whatever none of them owns is of `OWN_MACHINE`. The database comes last, because a volume is one too, and because
+ * opening it by mistake leaves its empty files in the directory of another product.
  */
 export const PRODUCTS: readonly Product[] = [
   SERVER,
@@ -33,6 +34,7 @@ export const PRODUCTS: readonly Product[] = [
   SHARDED_OBJECTS,
   LOGGED_SQL,
   NAMED_SQL,
+  VOLUME,
   DATABASE,
 ];
 

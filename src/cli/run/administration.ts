@@ -10,9 +10,9 @@ import type { SupervisorPorts } from "../../volume/ownership/ports.js";
 import type { Supervisor } from "../../volume/ownership/supervisor.js";
 import { askBriefly, OrderFailed, switchOver } from "../../volume/ownership/switchover.js";
 import { listenForMonitors } from "../daemon/monitor-port.js";
+import type { Daemon } from "../daemon/replica/run-daemon.js";
 import type { AllSettings } from "../daemon/settings.js";
 import { listenHost } from "../daemon/urls.js";
-import type { Daemon } from "../sql/server/run-daemon.js";
 import type { RunPlan } from "./plan.js";
 
 export interface Supervised {

@@ -4,15 +4,21 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { messageOf } from "../../base/thrown.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { openCLibrary } from "../daemon/c-library.js";
-import { adoptOrphans, commandOf, Descendants, killTrees } from "./descendants.js";
-import { removeDeadMounts } from "./device.js";
-import { HostnameSpace } from "./hostname.js";
-import { type FromKeeper, NOT_FOUND, NOT_RUNNABLE, type Start, type ToKeeper } from "./keeper-messages.js";
-import { machineNow } from "./machine-clock.js";
-import { keepFlushing } from "./mapped-files.js";
-import { withDirectory } from "./path-owners.js";
-import { runCleanup, runHealthCheck } from "./shell-lines.js";
-import { PASSED_SIGNALS, statusOfSignal } from "./signals.js";
+import { HostnameSpace } from "./command/hostname.js";
+import {
+  type FromKeeper,
+  NOT_FOUND,
+  NOT_RUNNABLE,
+  type Start,
+  type ToKeeper,
+} from "./command/keeper-messages.js";
+import { keepFlushing } from "./command/mapped-files.js";
+import { runCleanup, runHealthCheck } from "./command/shell-lines.js";
+import { removeDeadMounts } from "./mount/device.js";
+import { adoptOrphans, commandOf, Descendants, killTrees } from "./system/descendants.js";
+import { machineNow } from "./system/machine-clock.js";
+import { withDirectory } from "./system/path-owners.js";
+import { PASSED_SIGNALS, statusOfSignal } from "./system/signals.js";
 
 /** A timer stands still while the machine is suspended, so the lease is looked at this often. */
 const LEASE_CHECK_MS = 200;

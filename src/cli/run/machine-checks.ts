@@ -5,17 +5,19 @@ import type { Forwarder, RelayProblems } from "../../volume/forward/forwarder.js
 import type { MachineProblems } from "../../volume/ownership/ports.js";
 import type { CallC } from "../daemon/c-library.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { Descendants, isAlive } from "./descendants.js";
-import { MountFailed } from "./device.js";
-import { prepareLaunch } from "./launch.js";
-import { tryMount } from "./mount.js";
-import { isOfSystem, realPlace } from "./places.js";
+import { prepareLaunch } from "./command/launch.js";
+import { checkRunnable, checkUserCanRun } from "./command/runnable.js";
+import { MountFailed } from "./mount/device.js";
+import { tryMount } from "./mount/mount.js";
+import { resolveMountPoint } from "./mount/volume-place.js";
 import type { RunPlan } from "./plan.js";
-import { checkRunnable, checkUserCanRun } from "./runnable.js";
-import { resolveMountPoint } from "./volume-place.js";
+import { Descendants, isAlive } from "./system/descendants.js";
+import { isOfSystem, realPlace } from "./system/places.js";
 
 const COMMAND_CHECK_MS = 5000;
 const PROBE_MS = 3000;
+/** While nothing is wrong and the owner stays. Each probe costs both machines a handshake of TLS. */
+const CALM_PROBE_MS = 10_000;
 
 export class MachineChecks {
   readonly #plan: RunPlan;
@@ -90,7 +92,7 @@ export class MachineChecks {
   /** One failure may be of an owner that has just died. */
   async watchRelay(forwarder: Forwarder): Promise<never> {
     this.#forwarder = forwarder;
-    for (let last = this.#relay; ; await sleep(this.#clock, PROBE_MS)) {
+    for (let last = this.#relay; ; ) {
       const found = await forwarder.probe();
       const ifRepeated = (name: "unreachable" | "mismatch"): string | null =>
         found.claim === last.claim && found[name] === last[name] ? found[name] : null;
@@ -99,7 +101,9 @@ export class MachineChecks {
         unreachable: ifRepeated("unreachable"),
         mismatch: ifRepeated("mismatch"),
       };
+      const isCalm = found.claim === last.claim && found.unreachable === null && found.mismatch === null;
       last = found;
+      await sleep(this.#clock, isCalm ? CALM_PROBE_MS : PROBE_MS);
     }
   }
 

@@ -1,13 +1,13 @@
 // Keeps what a supervisor has inherited from steering it, or from reaching the command unasked (M12).
 import { readdirSync } from "node:fs";
 import { delimiter, resolve } from "node:path";
-import { codeOf } from "../../volume/store/connection.js";
+import { codeOf } from "../../base/thrown.js";
 import type { CallC } from "../daemon/c-library.js";
 import type { AllSettings } from "../daemon/settings.js";
-import { directoryOf } from "./launch.js";
-import { isRoot } from "./path-owners.js";
-import { isInside, pathOutside } from "./places.js";
+import { directoryOf } from "./command/launch.js";
 import { STANDARD_DATA_DIR } from "./settings.js";
+import { isRoot } from "./system/path-owners.js";
+import { isInside, pathOutside } from "./system/places.js";
 
 const F_SETFD = 2;
 const FD_CLOEXEC = 1;

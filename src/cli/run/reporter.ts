@@ -9,7 +9,7 @@ import type { Supervisor } from "../../volume/ownership/supervisor.js";
 import { FAILURES_PER_TURN, QUICK_MS } from "../../volume/ownership/term-state.js";
 import { UsageError } from "../failures.js";
 import { counted } from "../format/counted.js";
-import { hidesFiles, isOfSystem, moveAside, realPlace } from "./places.js";
+import { hidesFiles, isOfSystem, moveAside, realPlace } from "./system/places.js";
 
 /** A warning that each client could cause is logged at most so often. */
 const REPEAT_MS = 60_000;

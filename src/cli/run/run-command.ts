@@ -1,6 +1,6 @@
 // `synod run`: its flags and its help. The supervisor is loaded only when it runs.
 import { Command, Option } from "commander";
-import { givenSettings, optionOf } from "../sql/server/settings.js";
+import { givenSettings, optionOf } from "../daemon/replica/settings.js";
 import { RUN_SETTINGS } from "./settings.js";
 
 const HELP = `

@@ -15,32 +15,36 @@ import { Supervisor } from "../../volume/ownership/supervisor.js";
 import { MAX_AGE_MS } from "../../volume/store/database-connection.js";
 import { NotAVolume } from "../../volume/store/schema.js";
 import { type CallC, openCLibrary } from "../daemon/c-library.js";
+import { useFastChecksums } from "../daemon/fast-checksums.js";
 import { leaveLogBlocking } from "../daemon/log-output.js";
+import { type Daemon, runDaemon } from "../daemon/replica/run-daemon.js";
 import type { AllSettings } from "../daemon/settings.js";
 import { compileEarly, keepHeapSmall, memoryLimit } from "../daemon/v8-tuning.js";
 import { CommandFailed, UsageError } from "../failures.js";
-import { type Daemon, runDaemon } from "../sql/server/run-daemon.js";
 import { hasData } from "../stored/data-dir-failure.js";
 import { openAdminPorts, type Supervised } from "./administration.js";
-import { RoutedClientAddresses } from "./client-addresses.js";
+import type { Launch } from "./command/keeper-messages.js";
+import { prepareLaunch } from "./command/launch.js";
+import { checkRunnable } from "./command/runnable.js";
+import { runCleanup } from "./command/shell-lines.js";
 import { refuseUnfinishedImport } from "./import-mark.js";
-import type { Launch } from "./keeper-messages.js";
-import { prepareLaunch } from "./launch.js";
 import { MachineChecks } from "./machine-checks.js";
-import { tryMount } from "./mount.js";
+import { tryMount } from "./mount/mount.js";
+import { OperationMetrics } from "./mount/operation-metrics.js";
+import { resolveMountPoint } from "./mount/volume-place.js";
 import { closeDescriptorsOnExec, leaveVolume, useSystemPath } from "./own-process.js";
-import { hidesFiles, notEmpty, realPlace } from "./places.js";
 import { planRun, type RunPlan } from "./plan.js";
 import { addVolumeMetrics, Reporter } from "./reporter.js";
-import { checkRunnable } from "./runnable.js";
-import { runCleanup } from "./shell-lines.js";
-import { passSignalsOn, statusOfSignal } from "./signals.js";
-import { connectionsPerPort, socketControlWith } from "./sockets.js";
 import { portsOf } from "./supervisor-ports.js";
-import { resolveMountPoint } from "./volume-place.js";
+import { RoutedClientAddresses } from "./system/client-addresses.js";
+import { hidesFiles, notEmpty, realPlace } from "./system/places.js";
+import { passSignalsOn, statusOfSignal } from "./system/signals.js";
+import { connectionsPerPort, socketControlWith } from "./system/sockets.js";
 import type { KeptWorkplace } from "./workplace.js";
 
 const CHECK_MS = 1000;
+/** The replica has a thread of its own, so nothing else would wake this one more often. */
+const LOOP_SAMPLE_MS = 100;
 
 const clock = new NodeClock();
 /** That of the latest term. */
@@ -53,7 +57,7 @@ interface Prepared extends RunPlan {
 }
 
 export function runSupervisor(settings: AllSettings, words: readonly string[]): Promise<void> {
-  return runDaemon(settings, () => prepare(settings, words), serve);
+  return runDaemon(settings, () => prepare(settings, words), serve, LOOP_SAMPLE_MS);
 }
 
 async function prepare(given: AllSettings, words: readonly string[]): Promise<Prepared> {
@@ -94,6 +98,9 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   // Before the replica's thread starts, which is tuned too.
   keepHeapSmall(memoryLimit());
   compileEarly();
+  const checksumModule = await useFastChecksums().catch(
+    (error: unknown) => void logger.debug({ error }, "using zlib for checksums, which is slower"),
+  );
   const reporter = new Reporter(logger, plan.volume, (alarm, isRaised) => database.setAlarm(alarm, isRaised));
   const { forwards, call } = plan;
   const shared = { maxConnections: connectionsPerPort(forwards.length + 1), warn: reporter.warnRarely };
@@ -115,7 +122,10 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   // An engine may have restarted its container with the machine. If it is not up yet, the replica is needed anyway.
   const problem = plan.cleanup && (await runCleanup(plan.cleanup, { isDetached: true }));
   if (problem !== null) logger.warn({}, problem);
-  const database = openSupervisedDatabase({ ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics });
+  const database = openSupervisedDatabase(
+    { ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics },
+    checksumModule,
+  );
   const supervised: Supervised = { database, ports: null, supervisor: null, isStopping: false };
   const crashed = database.crashed.then((error) => Promise.reject(error));
   void stop.then((reason) => {
@@ -144,6 +154,10 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
       relayPort: relay?.port ?? 0,
       reporter,
       checks,
+      observer: new OperationMetrics(clock, metrics, {
+        warn: reporter.warnRarely,
+        info: (text) => logger.info({}, text),
+      }),
       onMounted,
     });
     const supervisor = new Supervisor(ports);

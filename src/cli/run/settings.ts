@@ -1,11 +1,9 @@
 // The settings of `synod run`. Those of the cluster and its backups are the same as for `synod sql serve`.
+
+import { REPLICA_SETTINGS } from "../daemon/replica/settings.js";
 import { type Setting, setting } from "../daemon/settings.js";
-import { SQL_SETTINGS } from "../sql/server/settings.js";
 
 export const STANDARD_DATA_DIR = "volume.synod";
-
-const OF_A_REPLICA =
-  /^(?:discover|cluster-size|replace-after|name|listen-metrics-urls|admin-token-file|backup-.*|log-.*|.*peer-.*)$/;
 
 export const RUN_SETTINGS: readonly Setting[] = [
   setting("volume", "dir", "where the replicated directory is mounted; required"),
@@ -76,5 +74,5 @@ export const RUN_SETTINGS: readonly Setting[] = [
     "certificate of the admin port, with its intermediate CAs; required for https://",
   ),
   setting("key-file", "file", "private key of --cert-file"),
-  ...SQL_SETTINGS.filter(({ name }) => OF_A_REPLICA.test(name)),
+  ...REPLICA_SETTINGS,
 ];

@@ -5,19 +5,20 @@ import type { Clock } from "../../base/clock.js";
 import { messageOf } from "../../base/thrown.js";
 import type { ReplicatedDatabase } from "../../database/index.js";
 import { VOLUME_SIZES } from "../../volume/files/sizes.js";
+import type { Observer } from "../../volume/fuse/answers.js";
 import { type PeerDatabase, Peers } from "../../volume/ownership/peers.js";
 import type { SupervisorPorts } from "../../volume/ownership/ports.js";
 import { connectionTo } from "../../volume/store/database-connection.js";
 import { diskOf } from "../../volume/store/disk-space.js";
 import { ROOT } from "../../volume/store/records.js";
 import type { CallC } from "../daemon/c-library.js";
+import { CLEANUP_TIMEOUT_MS } from "./command/shell-lines.js";
 import type { MachineChecks } from "./machine-checks.js";
-import { suspensionOf } from "./machine-clock.js";
-import { canWrite, only } from "./path-owners.js";
+import { resolveMountPoint } from "./mount/volume-place.js";
 import type { RunPlan } from "./plan.js";
 import type { Reporter } from "./reporter.js";
-import { CLEANUP_TIMEOUT_MS } from "./shell-lines.js";
-import { resolveMountPoint } from "./volume-place.js";
+import { suspensionOf } from "./system/machine-clock.js";
+import { canWrite, only } from "./system/path-owners.js";
 import { KeptWorkplace } from "./workplace.js";
 
 export interface Machine {
@@ -27,11 +28,12 @@ export interface Machine {
   readonly relayPort: number;
   readonly reporter: Reporter;
   readonly checks: MachineChecks;
+  readonly observer: Observer;
   onMounted(workplace: KeptWorkplace): void;
 }
 
 export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
-  const { call, clock, database, relayPort, reporter, checks } = machine;
+  const { call, clock, database, relayPort, reporter, checks, observer } = machine;
   const { launch, failoverTimeoutMs, shutdownTimeoutMs, healthTimeoutMs } = plan;
   const { warnRarely: warn, warnOnce } = reporter;
   return {
@@ -66,7 +68,16 @@ export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
         warnOnce(
           "this volume is from release 0.8.0, and has not recorded a host name, so the command has another one on each machine: give every supervisor --hostname, with the name that its files expect",
         );
-      const options = { ...plan, hostname: name, call, clock, warn, warnOnce, onStuck: checks.noteStuck };
+      const options = {
+        ...plan,
+        hostname: name,
+        call,
+        clock,
+        observer,
+        warn,
+        warnOnce,
+        onStuck: checks.noteStuck,
+      };
       const workplace = new KeptWorkplace(options, resolveMountPoint(plan), files, giveUp);
       checks.cannotMount = null;
       machine.onMounted(workplace);

@@ -7,9 +7,24 @@ import { messageOf } from "../../base/thrown.js";
 import { inTime } from "../../base/wait.js";
 import type { FileSystem } from "../../volume/files/file-system.js";
 import { isListening } from "../../volume/forward/target.js";
+import type { Observer } from "../../volume/fuse/answers.js";
 import type { Command, StartEvents, Workplace } from "../../volume/ownership/ports.js";
 import type { CallC } from "../daemon/c-library.js";
 import { UsageError } from "../failures.js";
+import { askUrl } from "./command/health-check.js";
+import {
+  type FromKeeper,
+  type Launch,
+  NOT_RUNNABLE,
+  type Start,
+  type ToKeeper,
+} from "./command/keeper-messages.js";
+import { type LaunchPlan, prepareLaunch } from "./command/launch.js";
+import { CLEANUP_TIMEOUT_MS, runCleanup } from "./command/shell-lines.js";
+import type { MountPoint } from "./mount/device.js";
+import { mount } from "./mount/mount.js";
+import { watchPlace } from "./mount/volume-place.js";
+import type { RunPlan } from "./plan.js";
 import {
   adoptOrphans,
   commandOf,
@@ -18,18 +33,10 @@ import {
   killTrees,
   laterChildren,
   reapOrphans,
-} from "./descendants.js";
-import type { MountPoint } from "./device.js";
-import { askUrl } from "./health-check.js";
-import { type FromKeeper, type Launch, NOT_RUNNABLE, type Start, type ToKeeper } from "./keeper-messages.js";
-import { type LaunchPlan, prepareLaunch } from "./launch.js";
-import { machineNow } from "./machine-clock.js";
-import { mount } from "./mount.js";
-import { volumeAt } from "./mount-table.js";
-import type { RunPlan } from "./plan.js";
-import { CLEANUP_TIMEOUT_MS, runCleanup } from "./shell-lines.js";
-import { statusOfSignal } from "./signals.js";
-import { watchPlace } from "./volume-place.js";
+} from "./system/descendants.js";
+import { machineNow } from "./system/machine-clock.js";
+import { volumeAt } from "./system/mount-table.js";
+import { statusOfSignal } from "./system/signals.js";
 
 const KEEPER = fileURLToPath(new URL("keeper.js", import.meta.url));
 /** Beside its cleanup, a keeper has this long to end by itself. What is then killed has as long again. */
@@ -40,6 +47,7 @@ export interface WorkplaceOptions
     Pick<RunPlan, "volume" | "forwards" | "hostname" | "stopSignal" | "healthCheck" | "healthTimeoutMs"> {
   readonly call: CallC;
   readonly clock: Clock;
+  readonly observer: Observer;
   warn(text: string): void;
   warnOnce(text: string): void;
   /** These processes are left behind (M21). */
@@ -83,7 +91,7 @@ export class KeptWorkplace implements Workplace {
     this.#giveUp = giveUp;
     adoptOrphans(call);
     this.#adopted = new Descendants(call, laterChildren(), () => this.#keeper.pid);
-    this.#unmount = mount(call, mountPoint, files, giveUp);
+    this.#unmount = mount(call, mountPoint, files, options.observer, giveUp);
     this.isInPlace = watchPlace(volume, mountPoint.path);
     // In a session of its own, it goes on when the terminal stops the supervisor.
     this.#keeper = spawn(process.execPath, [KEEPER], {

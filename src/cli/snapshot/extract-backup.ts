@@ -5,8 +5,6 @@ import { stat } from "node:fs/promises";
 import { buffer } from "node:stream/consumers";
 import { formatSize } from "../../base/byte-size.js";
 import { shellWord } from "../../base/shell-words.js";
-import { applicationIdOfBackup } from "../../database/extract-database.js";
-import { DATABASE } from "../../database/product.js";
 import { chunksOf } from "../../library/node/backup/local-files.js";
 import { withBackupStream } from "../../library/node/rewind/backup-stream.js";
 import type { Product } from "../../library/offline/product.js";
@@ -14,11 +12,12 @@ import { withSurvivorBackup } from "../../library/offline/save-survivor.js";
 import { decodeFirstSector, SECTOR } from "../../library/replica/snapshots/format.js";
 import { isBolt } from "../../server/backup/bolt-file.js";
 import { SERVER } from "../../server/product.js";
-import { VOLUME_APPLICATION_ID } from "../../volume/store/schema.js";
-import { CommandFailed } from "../failures.js";
+import { VOLUME } from "../../volume/product.js";
+import { CommandFailed, UsageError } from "../failures.js";
 import { counted } from "../format/counted.js";
 import { StageLine } from "../format/stage-line.js";
 import { productOfBackup, productOfDirectory } from "../offline/products.js";
+import { extractFromVolume } from "../volume/extract-volume.js";
 import { etcdNeeds } from "./etcd-needs.js";
 
 export const EXTRACT_HELP = `
@@ -27,26 +26,33 @@ revisions, history, leases, users and roles. If etcd needs flags to hold it, a w
 you can give the data directory of a stopped member, as with snapshot save --data-dir.
 
 A backup of synod/database or synod/sqlite becomes an ordinary SQLite file, and one of synod run a new directory with
-the files of the volume.`;
+the files of the volume. With --path, it writes only that file or directory, and needs no room for the others.`;
 
 const OF_ONE_MEMBER =
   "Warning: the snapshot has all writes that this member had accepted, confirmed or not. Other members may have later ones";
 
-export async function extractBackup(source: string, path: string): Promise<void> {
+/** `inner` is a path in a volume. */
+export async function extractBackup(source: string, path: string, inner?: string): Promise<void> {
   const isMember = (await stat(source)).isDirectory();
   const product = isMember ? await productOfDirectory(source) : await productOfFile(source);
   const withBackup = <T>(use: (backup: string) => Promise<T>): Promise<T> =>
     isMember ? withSurvivorBackup(source, product, use) : use(source);
+  const refuseInner = (): void => {
+    if (inner !== undefined)
+      throw new UsageError(`${source} is not of synod run, and has no files: remove --path`);
+  };
   if (product !== SERVER) {
     await withBackup(async (backup) => {
-      if (product === DATABASE && (await applicationIdOfBackup(backup)) === VOLUME_APPLICATION_ID)
-        return (await import("../run/copies.js")).extractVolume(backup, path);
+      // Until its first save, the directory of a volume looks like that of any database.
+      if ((await productOfFile(backup)) === VOLUME) return extractFromVolume(backup, path, inner);
+      refuseInner();
       await product.extract(backup, path);
       console.log(`Database saved at ${path}`);
     });
     if (isMember) console.error(OF_ONE_MEMBER);
     return;
   }
+  refuseInner();
   const line = new StageLine(process.stderr);
   if (isMember) line.show({ text: "reading the data directory" });
   const extracted = await withBackup((backup) =>

@@ -351,6 +351,7 @@ function extract(): Command {
     .description("Converts a backup into an etcd snapshot, an SQLite file, or the directory of a volume")
     .usage("<backup> <file>")
     .argument("[files...]")
+    .option("--path <path>", "of a volume: the one file or directory to write, from the top of the volume")
     .addOption(identityOption())
     .addHelpText("after", `${EXTRACT_HELP}\n${SOURCE_HELP}`);
   return command.action(async () => {
@@ -361,13 +362,14 @@ function extract(): Command {
       );
     if (existsSync(path)) throw new CommandFailed(`${path} exists: remove it, or choose another name`);
     const source = orEtcdFile(backup);
+    const inner = command.opts<{ path?: string }>().path;
     const refuse = (text: string): never => {
       throw new CommandFailed(`${text}\nTo continue without those writes, specify that backup file`);
     };
     await mended(path, () =>
       isDataDirectory(source)
-        ? extractBackup(source, path)
-        : withSource(command, source, (file) => extractBackup(file, path), refuse),
+        ? extractBackup(source, path, inner)
+        : withSource(command, source, (file) => extractBackup(file, path, inner), refuse),
     );
   });
 }

@@ -1,8 +1,10 @@
 // `synod sql`: the shell, the server and the restore of a database. Each is loaded only when it runs.
 import { Command, Option } from "commander";
+import { givenSettings, optionOf } from "../daemon/replica/settings.js";
 import { UsageError } from "../failures.js";
-import { identityOption, SOURCE_HELP } from "../stored/backup-source.js";
-import { givenSettings, optionOf, SQL_SETTINGS, STANDARD_DATA_DIR } from "./server/settings.js";
+import { restoreCommand, salvageCommand } from "../recovery/commands.js";
+import { identityOption } from "../stored/backup-source.js";
+import { SQL_SETTINGS, STANDARD_DATA_DIR } from "./server/settings.js";
 import { DOT_COMMANDS_HELP } from "./shell/dot-commands.js";
 
 const SHELL_HELP = `
@@ -33,8 +35,10 @@ export function sqlCommand(): Command {
     .addOption(identityOption())
     .addHelpText("after", SHELL_HELP)
     .addCommand(serveCommand())
-    .addCommand(restoreCommand())
-    .addCommand(salvageCommand())
+    .addCommand(
+      restoreCommand({ backup: "a backup of a database, or an SQLite file", dataDir: STANDARD_DATA_DIR }),
+    )
+    .addCommand(salvageCommand("the readable rows of a damaged database"))
     .allowExcessArguments();
   return command.action(async (database: string, sql: string | undefined) => {
     if (command.args.length > 2)
@@ -53,28 +57,4 @@ function serveCommand(): Command {
     const { runServer } = await import("./server/run-server.js");
     await runServer(givenSettings(command));
   });
-}
-
-function restoreCommand(): Command {
-  const command = new Command("restore")
-    .description("Creates the data directory of a new cluster's first replica, which the others then join")
-    .argument("<backup>", "a backup of a database, or an SQLite file")
-    .option("--data-dir <dir>", `a new data directory (default: ${STANDARD_DATA_DIR})`)
-    .addOption(identityOption())
-    .addHelpText("after", SOURCE_HELP);
-  return command.action(async (backup: string) => {
-    const { restore } = await import("./restore.js");
-    await restore(command, backup, givenSettings(command).get("data-dir")?.text || STANDARD_DATA_DIR);
-  });
-}
-
-function salvageCommand(): Command {
-  return new Command("salvage")
-    .description("Recovers the readable rows of a damaged database that no replica can rebuild")
-    .argument("<data-dir>", "the data directory of a stopped replica; it is not modified")
-    .argument("<file>", "a name for the new SQLite file")
-    .action(async (dataDir: string, file: string) => {
-      const { runSalvage } = await import("./salvage.js");
-      await runSalvage(dataDir, file);
-    });
 }

@@ -41,6 +41,8 @@ export interface Setup {
   readonly words: Int32Array;
   readonly budget: SharedBudget;
   readonly module: WasmModule;
+  /** The path of a module whose `crc32` is faster than that of zlib. The program's thread has loaded it already. */
+  readonly checksumModule?: string | undefined;
 }
 
 /** The `workerData` of a replica's thread, with what it does not inherit from the program's. */

@@ -1,4 +1,4 @@
-// One connection to an empty database in memory, without a replica or threads.
+// One connection to a database in memory, without a replica or threads.
 import assert from "node:assert/strict";
 import { NO_ARGUMENTS } from "../../sql/queries/arguments.js";
 import type { Result } from "../../sql/queries/results.js";
@@ -12,21 +12,20 @@ import { sqliteModule } from "./sqlite-module.js";
 import { NEW_STREAM } from "./stream-values.js";
 import { Draft } from "./views.js";
 
-/** Returns the function that runs a statement. */
-export function connectForTests(): (
-  sql: string,
-  barredFromSchema?: ReadonlyMap<string, string>,
-) => Result["rows"] {
+/** Returns the function that runs a statement. Without `file`, the database is empty. */
+export function connectForTests(
+  file?: Overlay,
+): (sql: string, barredFromSchema?: ReadonlyMap<string, string>) => Result["rows"] {
   const disk = { openTemporary: (): never => assert.fail("this test has no disk") };
   const source = { readBlock: (): never => assert.fail("the base has no block") };
   const engine = new Engine(sqliteModule(), {
     wallNow: () => 0,
     fillRandom: (bytes) => bytes.fill(0),
-    openScratch: () => new ScratchFile(disk, PAGE_SIZES),
+    openScratch: () => new ScratchFile(disk, { memoryBytes: 1 << 30 }),
   });
   const draft = new Draft(
     "draft",
-    new Overlay(source, { id: FIRST_ID, size: 0, version: 0 }, disk, PAGE_SIZES),
+    file ?? new Overlay(source, { id: FIRST_ID, size: 0, version: 0 }, disk, PAGE_SIZES),
   );
   const connection = new Connection(engine, draft, false);
   connection.lend(draft, NEW_STREAM);

@@ -23,26 +23,32 @@ const HEADER_BYTES = 100;
 
 type SchemaRow = [type: string, name: string, rootpage: bigint, sql: string];
 
-/** Returns what is lost, as sentences. The caller closes the files. */
+export interface Loss {
+  readonly text: string;
+  /** Set if it is rows of this table. */
+  readonly table?: string;
+}
+
+/** The caller closes the files. */
 export function copyReadable(
   from: ByteFile,
   damaged: ReadonlySet<number>,
   to: ByteFile,
   disk: ScratchDisk,
-): string[] {
+): Loss[] {
   const engine = new Engine(sqliteModule(), {
     ...NODE_HOST,
     wallNow: () => 0,
     openScratch: () => new ScratchFile(disk, PAGE_SIZES),
   });
-  const losses = new Set<string>();
+  let isSchemaDamaged = false;
   let hasSchema = false;
   const read: ByteFile["read"] = (position, into) => {
     const blocks = [...range(Math.floor(position / BLOCK_BYTES), blockCount(position + into.length))];
     if (blocks.some((block) => damaged.has(block))) {
       if (hasSchema && position >= HEADER_BYTES)
         throw new Unreadable("damaged", "a block has a wrong checksum");
-      losses.add("the schema was read from a damaged block: compare it with your migrations");
+      isSchemaDamaged = true;
     }
     return from.read(position, into);
   };
@@ -56,9 +62,10 @@ export function copyReadable(
   for (const sql of ["PRAGMA ignore_check_constraints = ON", "BEGIN"]) target.rows(sql);
   for (const name of ["user_version", "application_id"])
     target.rows(`PRAGMA ${name} = ${source.rows(`PRAGMA ${name}`)}`);
-  for (const loss of copyObjects(schema, target, (name) => copyTable(source, target, name))) losses.add(loss);
+  const losses = [...copyObjects(schema, target, (name) => copyTable(source, target, name))];
   target.rows("COMMIT");
-  return [...losses];
+  const ofSchema = { text: "the schema was read from a damaged block: compare it with your migrations" };
+  return isSchemaDamaged ? [ofSchema, ...losses] : losses;
 }
 
 /** `copyRows` returns whether it has found all. */
@@ -66,16 +73,19 @@ function* copyObjects(
   schema: readonly SchemaRow[],
   target: Handle,
   copyRows: (table: string) => boolean,
-): Generator<string> {
+): Generator<Loss> {
   const tables = schema.filter(([type]) => type === "table");
   for (const [, name, , sql] of tables.filter(([, , rootpage]) => rootpage > 0n)) {
     target.rows(sql);
     if (!copyRows(name))
-      yield `the table ${name} has lost rows, and has ${target.rows(`SELECT count(*) FROM ${quoted(name)}`)} left`;
+      yield {
+        table: name,
+        text: `the table ${name} has lost rows, and has ${target.rows(`SELECT count(*) FROM ${quoted(name)}`)} left`,
+      };
   }
   if (target.rows("SELECT 1 FROM sqlite_schema WHERE name = ?", SEQUENCES).length > 0) {
     target.rows(`DELETE FROM ${SEQUENCES}`);
-    if (!copyRows(SEQUENCES)) yield "AUTOINCREMENT may reuse the ids of deleted rows";
+    if (!copyRows(SEQUENCES)) yield { text: "AUTOINCREMENT may reuse the ids of deleted rows" };
   }
   // Creating a virtual table would create its own tables, which have been copied.
   target.rows("PRAGMA writable_schema = ON");
@@ -85,6 +95,6 @@ function* copyObjects(
   for (const [type, name, , sql] of schema.filter((row) => !tables.includes(row))) {
     const error = orError(() => target.rows(sql));
     if (error instanceof SqlError && target.isBroken) throw error;
-    if (error instanceof SqlError) yield `the ${type} ${name} is left out: ${error.message}`;
+    if (error instanceof SqlError) yield { text: `the ${type} ${name} is left out: ${error.message}` };
   }
 }

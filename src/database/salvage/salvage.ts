@@ -13,10 +13,10 @@ import { PAGE_SIZES } from "../blocks/sizes.js";
 import { DAMAGED_NAME, keptPagesAmong } from "../replica/pages/saved/recovery.js";
 import { copyLastState } from "./last-state.js";
 import { MendedFile } from "./mended-file.js";
-import { copyReadable } from "./readable-rows.js";
+import { copyReadable, type Loss } from "./readable-rows.js";
 
-/** Writes the new file `path`. Resolves with what may be lost, as sentences. Rejects with `DataDirectoryError`. */
-export async function salvage(dataDir: string, path: string): Promise<string[]> {
+/** Writes the new file `path`. Resolves with what may be lost. Rejects with `DataDirectoryError`. */
+export async function salvage(dataDir: string, path: string): Promise<Loss[]> {
   const folder = pagesFolder(dataDir);
   const name = keptPagesAmong(existsSync(folder) ? readdirSync(folder) : []) ?? DAMAGED_NAME;
   const damaged = join(folder, name);
@@ -24,7 +24,7 @@ export async function salvage(dataDir: string, path: string): Promise<string[]> 
     throw new DataDirectoryError(
       `there is no ${damaged}: give the data directory of a replica that has reported a damaged database`,
     );
-  let losses: string[] = [];
+  let losses: Loss[] = [];
   try {
     await StoppedReplica.with(dataDir, (replica) =>
       writeNewFile(path, async () => {
@@ -46,13 +46,13 @@ async function salvageInto(
   replica: StoppedReplica,
   pagesName: string,
   scratchFolder: string,
-): Promise<string[]> {
+): Promise<Loss[]> {
   const copy = new MendedFile(file);
   const gap = await copyLastState(replica, pagesName, copy);
-  const losses = gap === null ? [] : [`the last commits may be missing: ${gap}`];
+  const losses: Loss[] = gap === null ? [] : [{ text: `the last commits may be missing: ${gap}` }];
   const damaged = copy.mend();
   if (damaged.size === 0 && copy.isChecked && gap === null) return losses;
-  if (!copy.isChecked) losses.push("checksums are missing, so some values may be wrong");
+  if (!copy.isChecked) losses.push({ text: "checksums are missing, so some values may be wrong" });
   const disk = nodeScratchDisk(scratchFolder);
   const rebuilt = new ScratchFile(disk, PAGE_SIZES);
   try {

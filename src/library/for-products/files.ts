@@ -5,6 +5,7 @@ export { announceLeftoversTo, deleteLeftoversOf, deletingAfter } from "../node/b
 export {
   chunksOf,
   type Fill,
+  partNameOf,
   withPart,
   withTemporaryFile,
   writeChecked,

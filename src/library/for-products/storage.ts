@@ -1,5 +1,6 @@
 // What a product needs to read and write backups, and to open or prepare a data directory.
 
+export { BackupReader } from "../node/backup/backup-reader.js";
 export { NodeMedium } from "../node/backup/medium.js";
 export { foundingSeriesOf } from "../node/backup/names.js";
 export { marksOfCluster } from "../node/backup/origin.js";

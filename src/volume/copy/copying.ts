@@ -10,8 +10,3 @@ export interface Copied {
 
 /** The message says what the user can do. */
 export class CopyFailed extends Error {}
-
-/** Each character of `name` stands for one byte. */
-export function pathIn(directory: Buffer, name: string): Buffer {
-  return Buffer.concat([directory, Buffer.from(`/${name}`, "latin1")]);
-}

@@ -119,7 +119,9 @@ export class Committer {
         this.#older = this.#recent;
         this.#recent = new Batch();
       }
-      this.#recent.absorb(sent.batch);
+      this.#older.forgetChunksOf(sent.batch);
+      // A stream of large writes would only fill the memory with chunks that nobody asks for again.
+      this.#recent.absorb(sent.batch, { wantsChunks: sent.batch.bytes < sizes.batchBytes });
       this.#inFlight = null;
       for (const resolve of sent.waiters) resolve();
       this.#commitIfDue();

@@ -43,7 +43,7 @@ export class Directories {
     });
   }
 
-  /** The directory itself, and some of its entries after `position`. There are none only at the end. */
+  /** The directory itself, and some of its entries below `position`. There are none only at the end. */
   list(
     id: number,
     position: number,
@@ -52,7 +52,7 @@ export class Directories {
     const { view } = this.#context;
     return this.#context.inLine(async () => ({
       directory: await view.inode(id),
-      entries: await view.entriesAfter(id, position, limit),
+      entries: await view.entriesBelow(id, position, limit),
     }));
   }
 
@@ -97,8 +97,10 @@ export class Directories {
     const { view } = this.#context;
     return this.#context.changing(async () => {
       const directories = [await view.inode(from.directory), await view.inode(to.directory)];
-      const moved = await this.#inodeAt(from);
-      const other = await this.#inodeAt(to);
+      const source = await this.#entryAt(from);
+      const target = await this.#entryAt(to);
+      const moved = source && (await view.inode(source.inode));
+      const other = target && (await view.inode(target.inode));
       if (moved === null || (other === null && ifTaken === "exchange")) throw new FileError("ENOENT");
       if (other !== null && ifTaken === "refuse") throw new FileError("EEXIST");
       if (other?.id === moved.id) return;
@@ -107,18 +109,21 @@ export class Directories {
         edit.detach(from, moved.id);
         if (other !== null && ifTaken === "exchange") {
           edit.detach(to, other.id);
-          edit.attach(from, other.id);
+          edit.attach(from, other.id, source!.position);
         } else if (other !== null) this.#unlink(edit, to, other.id);
-        edit.attach(to, moved.id);
+        edit.attach(to, moved.id, target?.position);
       });
     });
   }
 
-  async #inodeAt({ directory, name }: Place): Promise<Inode | null> {
+  #entryAt({ directory, name }: Place): Promise<Entry | null> {
     if (name.length > MAX_NAME_BYTES) throw new FileError("ENAMETOOLONG");
-    const { view } = this.#context;
-    const entry = await view.entry(directory, name);
-    return entry && view.inode(entry.inode);
+    return this.#context.view.entry(directory, name);
+  }
+
+  async #inodeAt(place: Place): Promise<Inode | null> {
+    const entry = await this.#entryAt(place);
+    return entry && this.#context.view.inode(entry.inode);
   }
 
   /** The directory in which `place` is to get an entry. */
@@ -163,11 +168,11 @@ class NameEdit {
     this.#now = now;
   }
 
-  attach({ directory, name }: Place, id: number): Inode {
+  /** `kept` is the position of a name that has had another inode until now. */
+  attach({ directory, name }: Place, id: number, kept?: number): Inode {
     const inode = this.#count(directory, id, 1);
-    const { lastPosition: position } = this.update(directory, ({ lastPosition }) => ({
-      lastPosition: lastPosition + 1,
-    }));
+    const position =
+      kept ?? this.update(directory, ({ lastPosition }) => ({ lastPosition: lastPosition + 1 })).lastPosition;
     this.#batch.setEntry(directory, name, { name, inode: id, type: typeOf(inode), position });
     return isDirectory(inode) ? this.update(id, () => ({ parent: directory })) : inode;
   }

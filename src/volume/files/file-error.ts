@@ -9,7 +9,8 @@ export type FileErrorCode =
   | "ENOSPC"
   | "EINVAL"
   | "ENOSYS"
-  | "EPROTO";
+  | "EPROTO"
+  | "EOPNOTSUPP";
 
 /** The operation has changed nothing. */
 export class FileError extends Error {

@@ -12,7 +12,8 @@ export interface VolumeSizes {
 }
 
 export const VOLUME_SIZES: VolumeSizes = {
-  batchBytes: 1 << 20,
+  // So a full batch usually fits into one entry of the log, and is not staged in pieces.
+  batchBytes: 384 << 10,
   cachedBytes: 8 << 20,
   stepChunks: 2048,
   reservedBytes: 128 << 20,

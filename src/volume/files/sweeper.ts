@@ -95,7 +95,7 @@ export class Sweeper {
         this.#due.set(id, from ?? MAX_CHUNKS);
       } else if (inode.links === 0 && !this.#lookups.has(id)) {
         const left = typeOf(inode) === Mode.file ? this.dropChunks(batch, inode, 0) : null;
-        batch.setInode(id, left === null ? null : { ...inode, size: 0, staleFrom: left });
+        batch.setInode(id, left === null ? null : { ...inode, size: 0, chunks: 0, staleFrom: left });
       }
     });
   }

@@ -9,12 +9,12 @@ import {
   parseHostPort,
   plainAddress,
 } from "../../base/host-port.js";
+import { codeOf } from "../../base/thrown.js";
 import { every, inTime, sleep } from "../../base/wait.js";
 import { listenAt } from "../../library/for-products/files.js";
 import type { Peers } from "../ownership/peers.js";
 import type { Supervisor } from "../ownership/supervisor.js";
 import type { Term } from "../ownership/term.js";
-import { codeOf } from "../store/connection.js";
 import { BACKLOG_LIMITS, Backlog } from "./backlog.js";
 import { Client } from "./client.js";
 import { Gate } from "./gate.js";

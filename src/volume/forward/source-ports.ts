@@ -1,7 +1,7 @@
 // Keeps outgoing connections from using up the machine's ports (M16). The side that closes first keeps its port for a
 // minute, and the kernel chooses no such port, but it lets a program ask for one. So the same few are used in turn.
 import type { Socket } from "node:net";
-import { codeOf } from "../store/connection.js";
+import { codeOf } from "../../base/thrown.js";
 import type { SocketControl } from "./socket-control.js";
 
 /** A port rests while so many others are used, because a firewall may still remember its last connection. */

@@ -3,7 +3,7 @@
 import { connect, isIP, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { type HostPort, isLoopback } from "../../base/host-port.js";
-import { codeOf } from "../store/connection.js";
+import { codeOf } from "../../base/thrown.js";
 import type { ClientAddresses } from "./socket-control.js";
 import { isPortUnusable, type SourcePorts } from "./source-ports.js";
 

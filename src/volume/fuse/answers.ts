@@ -1,10 +1,11 @@
 // Answers the kernel's requests from a file system: bytes in, bytes out. Whatever is not listed gets `ENOSYS`, after
 // which the kernel does it alone, as for opening, flushing and locking, or refuses it, as for extended attributes.
+import type { Timers } from "../../base/clock.js";
 import { bytesOfLatin1 } from "../../base/latin1.js";
 import type { IfTaken, NewFile, Place } from "../files/directories.js";
-import { FileError } from "../files/file-error.js";
+import { FileError, type FileErrorCode } from "../files/file-error.js";
 import type { FileSystem } from "../files/file-system.js";
-import { type Entry, Mode } from "../store/records.js";
+import { type Entry, Mode, TOP_POSITION } from "../store/records.js";
 import {
   decodeChanges,
   ERRNO,
@@ -14,15 +15,33 @@ import {
   encodeInit,
   encodeListing,
   encodeSpace,
-  Fields,
+  encodeStatx,
+  LACKING,
+  LEFT_TO_KERNEL,
   MAJOR,
   Opcode,
   Request,
 } from "./messages.js";
+import {
+  BATCH_FORGET_IN,
+  FALLOCATE_IN,
+  FORGET_IN,
+  FORGET_ONE,
+  INIT_IN,
+  LINK_IN,
+  MKDIR_IN,
+  MKNOD_IN,
+  READ_IN,
+  RENAME_IN,
+  RENAME2_IN,
+  WRITE_IN,
+  WRITE_OUT,
+} from "./structures.js";
 
 /** From Linux 5.1 on, the kernel can open a directory alone. */
 const OLDEST_MINOR = 29;
 const O_DSYNC = 0o10000;
+const Fallocate = { keepSize: 1, punchHole: 2, zeroRange: 16 };
 const IF_TAKEN: readonly IfTaken[] = ["replace", "refuse", "exchange"];
 /** "." and ".." take the first positions of a listing. */
 const DOT_ENTRIES = 2;
@@ -34,8 +53,9 @@ type Handler = (files: FileSystem, request: Request) => Promise<Uint8Array | nul
 
 const HANDLERS: Readonly<Record<keyof typeof Opcode, Handler>> = {
   async init(_, request) {
-    if (request.u32() !== MAJOR || request.u32() < OLDEST_MINOR) throw new FileError("EPROTO");
-    return encodeInit(request.u32(), request.u32());
+    const { major, minor, maxReadAhead, flags } = request.take(INIT_IN);
+    if (major !== MAJOR || minor < OLDEST_MINOR) throw new FileError("EPROTO");
+    return encodeInit(maxReadAhead, flags);
   },
   statfs: async (files) => encodeSpace(files.space),
   fsync: sync,
@@ -43,39 +63,53 @@ const HANDLERS: Readonly<Record<keyof typeof Opcode, Handler>> = {
 
   lookup: async (files, request) => encodeEntry(await files.directories.lookUp(placeIn(request))),
   async forget(files, request) {
-    files.forget(request.node, request.u64());
+    files.forget(request.header.node, request.take(FORGET_IN).lookups);
     return null;
   },
   async batchForget(files, request) {
-    const count = request.u32();
-    request.skip(4);
-    for (let i = 0; i < count; i += 1) files.forget(request.u64(), request.u64());
+    for (let left = request.take(BATCH_FORGET_IN).count; left > 0; left -= 1) {
+      const { node, lookups } = request.take(FORGET_ONE);
+      files.forget(node, lookups);
+    }
     return null;
   },
 
-  getattr: async (files, { node }) => encodeAttributes(await files.contents.attributes(node)),
+  getattr: async (files, { header: { node } }) => encodeAttributes(await files.contents.attributes(node)),
+  statx: async (files, { header: { node } }) => encodeStatx(await files.contents.attributes(node)),
   setattr: async (files, request) =>
-    encodeAttributes(await files.contents.setAttributes(request.node, decodeChanges(request))),
-  readlink: async (files, { node }) => (await files.contents.attributes(node)).target ?? NOTHING,
-  read: (files, request) => files.contents.read(request.node, request.skip(8).u64(), request.u32()),
+    encodeAttributes(await files.contents.setAttributes(request.header.node, decodeChanges(request))),
+  readlink: async (files, { header: { node } }) => (await files.contents.attributes(node)).target ?? NOTHING,
+  read(files, request) {
+    const { offset, size } = request.take(READ_IN);
+    return files.contents.read(request.header.node, offset, size);
+  },
   async write(files, request) {
-    const position = request.skip(8).u64();
-    const length = request.u32();
-    const openFlags = request.skip(12).u32();
-    await files.contents.write(request.node, position, request.skip(4).rest());
+    const { offset, size, openFlags } = request.take(WRITE_IN);
+    await files.contents.write(request.header.node, offset, request.rest());
     // `O_SYNC` includes this flag.
     if ((openFlags & O_DSYNC) !== 0) await files.sync();
-    return new Fields(8).u32(length).bytes;
+    return WRITE_OUT.encode({ size });
+  },
+  async fallocate(files, request) {
+    const { offset, length, mode } = request.take(FALLOCATE_IN);
+    const { keepSize, punchHole, zeroRange } = Fallocate;
+    if ((mode & ~(keepSize | punchHole | zeroRange)) !== 0) throw new FileError("EOPNOTSUPP");
+    await files.contents.allocate(request.header.node, {
+      position: offset,
+      length,
+      zeroes: (mode & (punchHole | zeroRange)) !== 0,
+      extends: (mode & keepSize) === 0,
+    });
+    return NOTHING;
   },
 
   mknod(files, request) {
-    const mode = request.u32();
-    const device = request.u32();
-    return create(files, request, placeIn(request.skip(8)), { mode, device });
+    const { mode, device } = request.take(MKNOD_IN);
+    return create(files, request, placeIn(request), { mode, device });
   },
   mkdir(files, request) {
-    const mode = Mode.directory | (request.u32() & Mode.permissions);
-    return create(files, request, placeIn(request.skip(4)), { mode });
+    const mode = Mode.directory | (request.take(MKDIR_IN).mode & Mode.permissions);
+    return create(files, request, placeIn(request), { mode });
   },
   symlink(files, request) {
     const place = placeIn(request);
@@ -84,24 +118,24 @@ const HANDLERS: Readonly<Record<keyof typeof Opcode, Handler>> = {
       target: bytesOfLatin1(request.name()),
     });
   },
-  link: async (files, request) => encodeEntry(await files.directories.link(request.u64(), placeIn(request))),
+  link: async (files, request) =>
+    encodeEntry(await files.directories.link(request.take(LINK_IN).oldNode, placeIn(request))),
   unlink: remove,
   rmdir: remove,
-  rename: (files, request) => rename(files, request, request.u64(), "replace"),
+  rename: (files, request) => rename(files, request, request.take(RENAME_IN).newDirectory, "replace"),
   async rename2(files, request) {
-    const directory = request.u64();
-    const ifTaken = IF_TAKEN[request.u32()];
+    const { newDirectory, flags } = request.take(RENAME2_IN);
+    const ifTaken = IF_TAKEN[flags];
     if (ifTaken === undefined) throw new FileError("EINVAL");
-    return rename(files, request.skip(4), directory, ifTaken);
+    return rename(files, request, newDirectory, ifTaken);
   },
 
   async readdir(files, request) {
-    const after = request.skip(8).u64();
-    const maxBytes = request.u32();
+    const { offset, size: maxBytes } = request.take(READ_IN);
     const limit = Math.ceil(maxBytes / SMALLEST_ENTRY_BYTES);
     const { directory, entries } = await files.directories.list(
-      request.node,
-      Math.max(0, after - DOT_ENTRIES),
+      request.header.node,
+      offset > DOT_ENTRIES ? offset - DOT_ENTRIES : TOP_POSITION,
       limit,
     );
     const dots: Entry[] = [
@@ -109,7 +143,7 @@ const HANDLERS: Readonly<Record<keyof typeof Opcode, Handler>> = {
       { name: "..", inode: directory.parent, type: Mode.directory, position: DOT_ENTRIES },
     ];
     const others = entries.map((entry) => ({ ...entry, position: entry.position + DOT_ENTRIES }));
-    return encodeListing([...dots.slice(after), ...others], maxBytes);
+    return encodeListing([...dots.slice(offset), ...others], maxBytes);
   },
 };
 
@@ -118,35 +152,63 @@ const NO_TOUCH: ReadonlySet<number> = new Set([
   Opcode.init,
   Opcode.statfs,
   Opcode.getattr,
+  Opcode.statx,
   Opcode.fsyncdir,
   Opcode.forget,
   Opcode.batchForget,
 ]);
 
-const BY_OPCODE = new Map<number, Handler>(
-  Object.entries(Opcode).map(([name, opcode]) => [opcode, HANDLERS[name as keyof typeof Opcode]]),
+const NAMES = new Map<number, string>(
+  Object.entries({ ...Opcode, ...LEFT_TO_KERNEL, ...LACKING }).map(([name, opcode]) => [opcode, name]),
 );
+
+/** What has become of one request. */
+export interface Answered {
+  /** Its name, such as "write". */
+  readonly operation: string;
+  readonly error: FileErrorCode | null;
+  /** Whether the volume lacks the operation, and the kernel cannot do it alone either. */
+  readonly isLacking: boolean;
+  readonly ms: number;
+}
+
+export interface Observer {
+  readonly clock: Pick<Timers, "now">;
+  onAnswered(answered: Answered): void;
+}
 
 /**
  * Resolves with null if the request gets no answer. `bytes` must stay unchanged until then. If it rejects, the file
  * system is in an unknown state, and its owner has to give up.
  */
-export async function answer(files: FileSystem, bytes: Uint8Array): Promise<Uint8Array | null> {
+export async function answer(
+  files: FileSystem,
+  bytes: Buffer,
+  observer?: Observer,
+): Promise<Uint8Array | null> {
+  const began = observer?.clock.now() ?? 0;
   const request = new Request(bytes);
-  const handler = BY_OPCODE.get(request.opcode);
-  if (handler === undefined) return encodeAnswer(request.unique, ERRNO.ENOSYS, NOTHING);
-  if (!NO_TOUCH.has(request.opcode)) files.touch();
+  const { opcode, unique } = request.header;
+  const operation = NAMES.get(opcode) ?? `opcode ${opcode}`;
+  const handler: Handler | undefined = HANDLERS[operation as keyof typeof Opcode];
+  let body: Uint8Array | null = NOTHING;
+  let error: FileErrorCode | null = handler === undefined ? "ENOSYS" : null;
   try {
-    const body = await handler(files, request);
-    return body && encodeAnswer(request.unique, 0, body);
-  } catch (error) {
-    if (!(error instanceof FileError)) throw error;
-    return encodeAnswer(request.unique, ERRNO[error.code], NOTHING);
+    if (handler !== undefined) {
+      if (!NO_TOUCH.has(opcode)) files.touch();
+      body = await handler(files, request);
+    }
+  } catch (thrown) {
+    if (!(thrown instanceof FileError)) throw thrown;
+    error = thrown.code;
   }
+  const isLacking = handler === undefined && !(operation in LEFT_TO_KERNEL);
+  observer?.onAnswered({ operation, error, isLacking, ms: observer.clock.now() - began });
+  return body && encodeAnswer(unique, error === null ? 0 : ERRNO[error], body);
 }
 
 function placeIn(request: Request): Place {
-  return { directory: request.node, name: request.name() };
+  return { directory: request.header.node, name: request.name() };
 }
 
 async function sync(files: FileSystem): Promise<Uint8Array> {
@@ -156,7 +218,7 @@ async function sync(files: FileSystem): Promise<Uint8Array> {
 
 async function create(
   files: FileSystem,
-  { uid, gid }: Request,
+  { header: { uid, gid } }: Request,
   place: Place,
   file: Omit<NewFile, "uid" | "gid">,
 ): Promise<Uint8Array> {

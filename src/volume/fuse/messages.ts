@@ -1,19 +1,39 @@
-// The messages of the kernel's FUSE protocol, version 7.31, on machines that are little-endian. Their layouts are those
-// of the structures in `linux/fuse.h`, which the comments name.
+// The messages of the kernel's FUSE protocol, version 7.31. A later kernel also asks for `statx`, whatever the version.
 
-import { concatBytes } from "../../base/bytes.js";
-import { latin1OfBytes, writeLatin1 } from "../../base/latin1.js";
 import type { AttributeChanges } from "../files/contents.js";
 import type { FileErrorCode } from "../files/file-error.js";
 import type { DiskSpace } from "../store/disk-space.js";
-import { CHUNK_BYTES, type Entry, type Inode, MAX_INODE, MAX_NAME_BYTES } from "../store/records.js";
+import {
+  CHUNK_BYTES,
+  type Entry,
+  type Inode,
+  MAX_INODE,
+  MAX_NAME_BYTES,
+  Mode,
+  typeOf,
+} from "../store/records.js";
+import {
+  ATTR,
+  ATTR_OUT,
+  DIRENT,
+  ENTRY_OUT,
+  IN_HEADER,
+  INIT_OUT,
+  OUT_HEADER,
+  SETATTR_IN,
+  STATFS_OUT,
+  STATX,
+  STATX_OUT,
+} from "./structures.js";
 
 export const MAJOR = 7;
 const MINOR = 31;
 export const MAX_WRITE_BYTES = 256 << 10;
 const PAGE_BYTES = 4096;
-const REQUEST_HEADER_BYTES = 40;
-const ANSWER_HEADER_BYTES = 16;
+/** The unit of `st_blocks`. */
+const SECTOR_BYTES = 512;
+/** `STATX_BASIC_STATS` and `STATX_BTIME`. */
+const STATX_FIELDS = 0xfff;
 const NANOSECONDS = 1_000_000_000n;
 /** All changes pass through this kernel, so what it has cached stays true. */
 const VALID_SECONDS = 10 * 365 * 86_400;
@@ -39,7 +59,35 @@ export const Opcode = {
   readdir: 28,
   fsyncdir: 30,
   batchForget: 42,
+  fallocate: 43,
   rename2: 45,
+  statx: 52,
+} as const;
+
+/** The kernel does these alone once it has been told `ENOSYS`, and no program notices. */
+export const LEFT_TO_KERNEL = {
+  open: 14,
+  flush: 25,
+  opendir: 27,
+  access: 34,
+  create: 35,
+  interrupt: 36,
+  poll: 40,
+  lseek: 46,
+  copyFileRange: 47,
+  syncfs: 50,
+  copyFileRange64: 53,
+} as const;
+
+/** For these, a program gets an error, or an empty answer. */
+export const LACKING = {
+  setxattr: 21,
+  getxattr: 22,
+  listxattr: 23,
+  removexattr: 24,
+  bmap: 37,
+  ioctl: 39,
+  tmpfile: 51,
 } as const;
 
 /** The numbers of Linux on x86 and Arm. */
@@ -53,56 +101,34 @@ export const ERRNO: Readonly<Record<FileErrorCode, number>> = {
   ENOSYS: 38,
   ENOTEMPTY: 39,
   EPROTO: 71,
+  EOPNOTSUPP: 95,
 };
 
 /** The writeback cache is not among them, because the kernel must not answer a write that we have not seen (M3). */
 const FEATURES = { asyncRead: 1, bigWrites: 1 << 5, maxPages: 1 << 22, cacheSymlinks: 1 << 23 };
 const Changed = { mode: 1, uid: 2, gid: 4, size: 8, atime: 16, mtime: 32, atimeNow: 128, mtimeNow: 256 };
 
-/** `fuse_in_header`, and a cursor in the body that follows it. */
+/** The header of a request, and a cursor in the body that follows it. */
 export class Request {
-  readonly #bytes: Uint8Array;
-  readonly #view: DataView;
-  #at = 4;
-  readonly opcode: number;
-  readonly unique: bigint;
-  readonly node: number;
-  readonly uid: number;
-  readonly gid: number;
+  readonly #bytes: Buffer;
+  #at = 0;
+  readonly header: ReturnType<typeof IN_HEADER.read>;
 
-  constructor(bytes: Uint8Array) {
+  constructor(bytes: Buffer) {
     this.#bytes = bytes;
-    this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length);
-    this.opcode = this.u32();
-    this.unique = this.i64();
-    this.node = this.u64();
-    this.uid = this.u32();
-    this.gid = this.u32();
-    this.#at = REQUEST_HEADER_BYTES;
+    this.header = this.take(IN_HEADER);
   }
 
-  skip(bytes: number): this {
-    this.#at += bytes;
-    return this;
-  }
-
-  u32(): number {
-    return this.#view.getUint32(this.skip(4).#at - 4, true);
-  }
-
-  i64(): bigint {
-    return this.#view.getBigInt64(this.skip(8).#at - 8, true);
-  }
-
-  /** Beyond 2^53 it is rounded, but still beyond every limit. */
-  u64(): number {
-    return this.u32() + this.u32() * 2 ** 32;
+  take<Values>(structure: { readonly bytes: number; read(from: Buffer, start: number): Values }): Values {
+    const values = structure.read(this.#bytes, this.#at);
+    this.#at += structure.bytes;
+    return values;
   }
 
   /** Up to the next zero. Each character stands for one byte. */
   name(): string {
-    const name = latin1OfBytes(this.#bytes, this.#at, this.#bytes.indexOf(0, this.#at));
-    this.skip(name.length + 1);
+    const name = this.#bytes.toString("latin1", this.#at, this.#bytes.indexOf(0, this.#at));
+    this.#at += name.length + 1;
     return name;
   }
 
@@ -111,55 +137,11 @@ export class Request {
   }
 }
 
-/** Fills a structure from its beginning. What is left out stays zero. */
-export class Fields {
-  readonly bytes: Uint8Array;
-  readonly #view: DataView;
-  #at = 0;
-
-  constructor(length: number) {
-    this.bytes = new Uint8Array(length);
-    this.#view = new DataView(this.bytes.buffer);
-  }
-
-  u16(...values: number[]): this {
-    for (const value of values) this.#view.setUint16(this.#take(2), value, true);
-    return this;
-  }
-
-  u32(...values: number[]): this {
-    for (const value of values) this.#view.setUint32(this.#take(4), value, true);
-    return this;
-  }
-
-  u64(...values: (number | bigint)[]): this {
-    for (const value of values) this.#view.setBigUint64(this.#take(8), BigInt(value), true);
-    return this;
-  }
-
-  name(name: string): this {
-    writeLatin1(this.bytes, this.#take(name.length), name);
-    return this;
-  }
-
-  #take(bytes: number): number {
-    this.#at += bytes;
-    return this.#at - bytes;
-  }
-}
-
-/** `fuse_setattr_in`. */
 export function decodeChanges(request: Request): AttributeChanges {
-  const changed = request.u32();
-  const has = (flag: number): boolean => (changed & flag) !== 0;
-  const size = request.skip(12).u64();
-  const atimeSeconds = request.skip(8).i64();
-  const mtimeSeconds = request.i64();
-  const atime = atimeSeconds * NANOSECONDS + BigInt(request.skip(8).u32());
-  const mtime = mtimeSeconds * NANOSECONDS + BigInt(request.u32());
-  const mode = request.skip(4).u32();
-  const uid = request.skip(4).u32();
-  const gid = request.u32();
+  const { valid, size, mode, uid, gid, ...times } = request.take(SETATTR_IN);
+  const has = (flag: number): boolean => (valid & flag) !== 0;
+  const atime = times.atimeSeconds * NANOSECONDS + BigInt(times.atimeNanoseconds);
+  const mtime = times.mtimeSeconds * NANOSECONDS + BigInt(times.mtimeNanoseconds);
   return {
     ...(has(Changed.mode) && { mode }),
     ...(has(Changed.uid) && { uid }),
@@ -170,75 +152,117 @@ export function decodeChanges(request: Request): AttributeChanges {
   };
 }
 
-/** `fuse_out_header`, with the body. The kernel takes an answer only in one write. */
+/** The kernel takes an answer only in one write. */
 export function encodeAnswer(unique: bigint, errno: number, body: Uint8Array): Uint8Array {
-  const { bytes } = new Fields(ANSWER_HEADER_BYTES + body.length)
-    .u32(ANSWER_HEADER_BYTES + body.length, -errno)
-    .u64(unique);
-  bytes.set(body, ANSWER_HEADER_BYTES);
-  return bytes;
+  return Buffer.concat([
+    OUT_HEADER.encode({ length: OUT_HEADER.bytes + body.length, error: -errno, unique }),
+    body,
+  ]);
 }
 
-/** `fuse_init_out`, for a kernel that offers these features. */
-export function encodeInit(readAheadBytes: number, offered: number): Uint8Array {
-  const features = Object.values(FEATURES).reduce((all, feature) => all | feature) & offered;
-  const timeStepNs = 1;
-  const fields = new Fields(64).u32(MAJOR, MINOR, readAheadBytes, features).u16(0, 0);
-  return fields.u32(MAX_WRITE_BYTES, timeStepNs).u16(MAX_WRITE_BYTES / PAGE_BYTES).bytes;
-}
-
-/** `fuse_entry_out`. The kernel also caches that a name does not exist. */
-export function encodeEntry(inode: Inode | null): Uint8Array {
-  const fields = new Fields(128).u64(inode?.id ?? 0, 0, VALID_SECONDS, VALID_SECONDS).u32(0, 0);
-  return inode === null ? fields.bytes : withAttributes(fields, inode);
-}
-
-/** `fuse_attr_out`. */
-export function encodeAttributes(inode: Inode): Uint8Array {
-  return withAttributes(new Fields(104).u64(VALID_SECONDS).u32(0, 0), inode);
-}
-
-/** `fuse_attr`. */
-function withAttributes(fields: Fields, inode: Inode): Uint8Array {
-  const { id, size, atime, mtime, ctime, mode, links, uid, gid, device } = inode;
-  const times = [atime, mtime, ctime].map((time) => {
-    const nanoseconds = ((time % NANOSECONDS) + NANOSECONDS) % NANOSECONDS;
-    return { seconds: (time - nanoseconds) / NANOSECONDS, nanoseconds: Number(nanoseconds) };
+/** For a kernel that offers these features. */
+export function encodeInit(maxReadAhead: number, offered: number): Uint8Array {
+  return INIT_OUT.encode({
+    major: MAJOR,
+    minor: MINOR,
+    maxReadAhead,
+    flags: Object.values(FEATURES).reduce((all, feature) => all | feature) & offered,
+    maxWrite: MAX_WRITE_BYTES,
+    timeGranularity: 1,
+    maxPages: MAX_WRITE_BYTES / PAGE_BYTES,
   });
-  fields.u64(id, size, Math.ceil(size / 512), ...times.map(({ seconds }) => seconds));
-  return fields.u32(
-    ...times.map(({ nanoseconds }) => nanoseconds),
+}
+
+/** The kernel also caches that a name does not exist. */
+export function encodeEntry(inode: Inode | null): Uint8Array {
+  return Buffer.concat([
+    ENTRY_OUT.encode({
+      node: inode?.id ?? 0,
+      entryValidSeconds: VALID_SECONDS,
+      attributesValidSeconds: VALID_SECONDS,
+    }),
+    ATTR.encode(inode === null ? {} : attributesOf(inode)),
+  ]);
+}
+
+export function encodeAttributes(inode: Inode): Uint8Array {
+  return Buffer.concat([ATTR_OUT.encode({ validSeconds: VALID_SECONDS }), ATTR.encode(attributesOf(inode))]);
+}
+
+export function encodeStatx(inode: Inode): Uint8Array {
+  const { device, btime } = inode;
+  const statx = STATX.encode({
+    ...attributesOf(inode),
+    mask: STATX_FIELDS,
+    btimeSeconds: secondsOf(btime),
+    btimeNanoseconds: nanosecondsOf(btime),
+    // The 12 bits of the major number lie between the low 8 and the high 12 of the minor one.
+    deviceMajor: (device >>> 8) & 0xfff,
+    deviceMinor: (device & 0xff) | ((device >>> 20) << 8),
+  });
+  return Buffer.concat([STATX_OUT.encode({ validSeconds: VALID_SECONDS }), statx]);
+}
+
+function attributesOf(inode: Inode): Parameters<typeof ATTR.encode>[0] {
+  const { id, size, chunks, atime, mtime, ctime, mode, links, uid, gid, device } = inode;
+  // A program such as tar skips a file without blocks, so one whose count is unknown must not report too few.
+  const usedBytes = typeOf(inode) === Mode.file && chunks !== null ? chunks * CHUNK_BYTES : size;
+  return {
+    id,
+    size,
+    blocks: Math.ceil(usedBytes / SECTOR_BYTES),
+    atimeSeconds: secondsOf(atime),
+    atimeNanoseconds: nanosecondsOf(atime),
+    mtimeSeconds: secondsOf(mtime),
+    mtimeNanoseconds: nanosecondsOf(mtime),
+    ctimeSeconds: secondsOf(ctime),
+    ctimeNanoseconds: nanosecondsOf(ctime),
     mode,
     links,
     uid,
     gid,
     device,
-    CHUNK_BYTES,
-  ).bytes;
+    blockBytes: CHUNK_BYTES,
+  };
 }
 
-/** `fuse_statfs_out`. An inode needs no more room than a block. */
+/** Before 1970, the seconds are rounded down, and the nanoseconds are still positive. */
+function secondsOf(time: bigint): bigint {
+  return (time - BigInt(nanosecondsOf(time))) / NANOSECONDS;
+}
+
+function nanosecondsOf(time: bigint): number {
+  return Number(((time % NANOSECONDS) + NANOSECONDS) % NANOSECONDS);
+}
+
+/** An inode needs no more room than a block. */
 export function encodeSpace({ totalBytes, freeBytes }: DiskSpace): Uint8Array {
-  const total = Math.floor(totalBytes / CHUNK_BYTES);
-  const free = Math.floor(freeBytes / CHUNK_BYTES);
-  const fields = new Fields(80).u64(total, free, free, Math.min(total, MAX_INODE), Math.min(free, MAX_INODE));
-  return fields.u32(CHUNK_BYTES, MAX_NAME_BYTES, CHUNK_BYTES).bytes;
+  const blocks = Math.floor(totalBytes / CHUNK_BYTES);
+  const freeBlocks = Math.floor(freeBytes / CHUNK_BYTES);
+  return STATFS_OUT.encode({
+    blocks,
+    freeBlocks,
+    availableBlocks: freeBlocks,
+    inodes: Math.min(blocks, MAX_INODE),
+    freeInodes: Math.min(freeBlocks, MAX_INODE),
+    blockBytes: CHUNK_BYTES,
+    maxNameBytes: MAX_NAME_BYTES,
+    fragmentBytes: CHUNK_BYTES,
+  });
 }
 
-/** A `fuse_dirent` for as many entries as fit. A listing continues at the `position` of the last one. */
+/** As many entries as fit. A listing continues at the `position` of the last one. */
 export function encodeListing(entries: readonly Entry[], maxBytes: number): Uint8Array {
   const parts: Uint8Array[] = [];
   let room = maxBytes;
   for (const { name, inode, type, position } of entries) {
-    const length = 24 + 8 * Math.ceil(name.length / 8);
-    room -= length;
+    const padded = name.padEnd(8 * Math.ceil(name.length / 8), "\0");
+    room -= DIRENT.bytes + padded.length;
     if (room < 0) break;
     parts.push(
-      new Fields(length)
-        .u64(inode, position)
-        .u32(name.length, type >> 12)
-        .name(name).bytes,
+      DIRENT.encode({ id: inode, offset: position, nameBytes: name.length, type: type >> 12 }),
+      Buffer.from(padded, "latin1"),
     );
   }
-  return concatBytes(parts);
+  return Buffer.concat(parts);
 }

@@ -36,8 +36,7 @@ export function judge(
       `the disk with the data directory has less than ${formatSize(sizes.reservedBytes)} left, so files cannot grow here: free some space`,
     cannotRun: facts.cannotRun,
     cannotMount: facts.cannotMount,
-    moved:
-      facts.hasMoved && `${volumePath} no longer leads to the mount, so the volume is being mounted anew`,
+    moved: facts.hasMoved && `${volumePath} no longer leads to the mount, so the volume is being remounted`,
     besideVolume:
       missedPath !== null &&
       `the command has answered clients without using ${volumePath}, and elsewhere it has used ${missedPath}: ${TOUCH_ADVICE}, and restart this supervisor`,

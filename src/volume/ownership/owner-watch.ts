@@ -1,10 +1,12 @@
-// Finds out whether a majority has lost sight of the owner (M7). Each supervisor keeps asking all others whether they
-// hold or await the lease, and tells whoever asks whether it has heard a yes lately.
-import { every } from "../../base/wait.js";
+// Finds out whether a majority has lost sight of the owner (M7). A standby asks the owner whether it still holds or
+// awaits the lease, and all others unless that says yes. It tells whoever asks whether it has heard a yes lately.
+import { repeat } from "../../base/wait.js";
 import type { Answers } from "./peers.js";
 import type { SupervisorPorts } from "./ports.js";
 
 export const ASK_MS = 100;
+/** While the owner answers, it is asked only this often. Questions are most of what an idle supervisor does. */
+const CALM_ASK_MS = 250;
 /** An owner is missed after this time at the earliest, and a report of that counts for as long. */
 const SILENCE_MS = 1000;
 /** An operator who gives a long timeout expects pauses, and a takeover would cost that whole timeout (M21). */
@@ -19,6 +21,12 @@ export class OwnerWatch {
   readonly #missedAt = new Map<number, number>();
   /** A slow member gets one question at a time. */
   readonly #asked = new Set<number>();
+  /** The member that has last said yes, unless it has said something else since, or has been silent. */
+  #owner: number | null = null;
+  /** When that member got the question that it has not answered yet. It cannot be blamed for the time before. */
+  #askedOwnerAt = Number.NEGATIVE_INFINITY;
+  /** It is called when `owner` has become null. */
+  onDoubt = (): void => {};
   readonly stop: () => void;
 
   constructor(
@@ -29,10 +37,27 @@ export class OwnerWatch {
     this.#ports = ports;
     this.#isOwner = isOwner;
     this.#heardAt = ports.clock.now();
-    this.stop = every(ports.clock, ASK_MS, () => {
-      if (isOwner()) this.noteOwner();
-      for (const { id } of ports.peers.members()) this.#ask(id).catch(onBroken);
+    this.stop = repeat(ports.clock, ASK_MS, () => {
+      if (isOwner()) {
+        this.noteOwner();
+        return CALM_ASK_MS;
+      }
+      if (ports.clock.now() > this.#heardAt + CALM_ASK_MS + ASK_MS) this.doubt();
+      const asked = this.#owner === null ? ports.peers.members().map(({ id }) => id) : [this.#owner];
+      for (const id of asked) this.#ask(id).catch(onBroken);
+      return this.#owner === null ? ASK_MS : CALM_ASK_MS;
     });
+  }
+
+  /** The member that is known to hold or await the lease. */
+  get owner(): number | null {
+    return this.#owner;
+  }
+
+  doubt(): void {
+    if (this.#owner === null) return;
+    this.#owner = null;
+    this.onDoubt();
   }
 
   answer(): Answers["watch"] {
@@ -60,8 +85,9 @@ export class OwnerWatch {
 
   get #missesOwner(): boolean {
     const { clock, settings } = this.#ports;
+    const silentSince = Math.max(this.#heardAt, this.#askedOwnerAt - ASK_MS);
     return (
-      clock.now() >= this.#heardAt + Math.max(SILENCE_MS, settings.failoverTimeoutMs / SILENCES_PER_TIMEOUT)
+      clock.now() >= silentSince + Math.max(SILENCE_MS, settings.failoverTimeoutMs / SILENCES_PER_TIMEOUT)
     );
   }
 
@@ -69,9 +95,15 @@ export class OwnerWatch {
     const { clock, peers } = this.#ports;
     if (member === peers.self || this.#asked.has(member)) return;
     this.#asked.add(member);
+    const isOfOwner = member === this.#owner;
+    if (isOfOwner) this.#askedOwnerAt = clock.now();
     const answer = await peers.ask(member, { kind: "watch" });
+    if (isOfOwner) this.#askedOwnerAt = Number.NEGATIVE_INFINITY;
     this.#asked.delete(member);
-    if (answer === "isOwner") this.noteOwner();
+    if (answer === "isOwner") {
+      this.noteOwner();
+      this.#owner = member;
+    } else if (member === this.#owner) this.doubt();
     if (answer === "missesOwner") this.#missedAt.set(member, clock.now());
     else this.#missedAt.delete(member);
   }

@@ -19,11 +19,14 @@ export interface Answers {
   readonly setStopped: boolean;
   /** It is about to be removed, or no longer, since that has failed. */
   readonly beRemoved: true;
+  /** The asker's term has ended, so it is to look at the tenure now. */
+  readonly termEnded: true;
 }
 
 export type Question =
   | { readonly kind: "watch" }
   | { readonly kind: "report" }
+  | { readonly kind: "termEnded" }
   /** `isUnasked`: no operator has chosen it. */
   | { readonly kind: "canOwn"; readonly isUnasked?: boolean }
   | { readonly kind: "leave"; readonly successor: number }

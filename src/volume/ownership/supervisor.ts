@@ -14,6 +14,8 @@ import { Term } from "./term.js";
 
 /** Supervisors that are stopped together get their signals within this time. */
 const SIGNAL_SPREAD_MS = 500;
+/** While the recorded owner answers, a standby reads the tenure only this often. */
+const CALM_READ_MS = 1000;
 const REVIEW_MS = 500;
 /** An owner hands over once so many reviews in a row have found it unfit, so a short-lived file does not move it. */
 const REVIEWS_BEFORE_HANDOVER = 4;
@@ -46,18 +48,14 @@ export class Supervisor {
   readonly ended: Promise<number | null>;
 
   constructor(ports: SupervisorPorts) {
-    const onBroken = (cause: unknown): void => {
-      this.#failure ??= { cause };
-      this.stop();
-    };
     this.#ports = ports;
-    this.#watch = new OwnerWatch(ports, () => this.term?.signal.aborted === false, onBroken);
+    this.#watch = new OwnerWatch(ports, () => this.term?.signal.aborted === false, this.#onBroken);
     ports.peers.answerWith((question) => this.#answer(question));
     this.ended = this.#run().finally(() => {
       this.#watch.stop();
       this.#stopping.abort();
     });
-    this.#keepReviewing().catch(onBroken);
+    this.#keepReviewing().catch(this.#onBroken);
   }
 
   /** As this supervisor has last read it, which it does only while it stands by. */
@@ -88,6 +86,9 @@ export class Supervisor {
     switch (question.kind) {
       case "watch":
         return this.#watch.answer();
+      case "termEnded":
+        this.#watch.doubt();
+        return true;
       case "report":
         return this.report();
       case "canOwn": {
@@ -118,13 +119,14 @@ export class Supervisor {
 
   stop(): void {
     this.#stopping.abort();
+    this.#watch.doubt();
     this.term?.leave();
   }
 
   async #run(): Promise<number | null> {
     const { clock, settings, runId } = this.#ports;
     const { signal } = this.#stopping;
-    for (; !signal.aborted; await sleep(clock, ASK_MS, signal)) {
+    for (; !signal.aborted; await this.#untilNextLook()) {
       const vacancy = await this.#findVacancy();
       if (vacancy === null || signal.aborted) continue;
       this.#claims += 1;
@@ -137,6 +139,7 @@ export class Supervisor {
       const { hasOwned, status, mountFailure } = await this.term.ended;
       this.hasStoppedBadly = signal.aborted && this.term.hasGivenUp && this.term.hasRunCommand;
       this.term = null;
+      if (hasOwned) this.#announceEnd();
       if (settings.isLone && mountFailure !== null) throw mountFailure.cause;
       if (settings.isLone && status !== null) return status;
       if (hasOwned) this.#abstainsUntil = clock.now() + settings.failoverTimeoutMs;
@@ -145,6 +148,29 @@ export class Supervisor {
     if (!settings.isLone) await this.#outlastOwner();
     return null;
   }
+
+  async #untilNextLook(): Promise<void> {
+    const { clock } = this.#ports;
+    const { tenure } = this;
+    const { signal } = this.#stopping;
+    const isCalm = this.#hasRead && tenure?.successor === null && tenure.member === this.#watch.owner;
+    if (!isCalm || signal.aborted) return sleep(clock, ASK_MS, signal);
+    const doubted = newCancelController();
+    this.#watch.onDoubt = () => doubted.abort();
+    await sleep(clock, CALM_READ_MS, doubted.signal);
+  }
+
+  /** It only saves time: a standby that misses it finds out with its next question. */
+  #announceEnd(): void {
+    const { peers } = this.#ports;
+    for (const { id } of peers.members())
+      if (id !== peers.self) peers.ask(id, { kind: "termEnded" }).catch(this.#onBroken);
+  }
+
+  readonly #onBroken = (cause: unknown): void => {
+    this.#failure ??= { cause };
+    this.stop();
+  };
 
   readonly #onEvent = (event: OwnerEvent): void => {
     if (event.kind === "besideVolume") this.#missedPath = event.recordedPath;

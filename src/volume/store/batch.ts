@@ -9,8 +9,8 @@ export class Batch {
   readonly inodes = new Map<number, Inode | null>();
   /** By directory and name. Null deletes the entry. */
   readonly entries = new Map<number, Map<string, Entry | null>>();
-  /** By inode and index. Each has the full size, and belongs to this batch alone. */
-  readonly chunks = new Map<number, Map<number, Uint8Array>>();
+  /** By inode and index. Each has the full size, and belongs to this batch alone. Null deletes the chunk. */
+  readonly chunks = new Map<number, Map<number, Uint8Array | null>>();
   /** By inode: all chunks of earlier batches from this index on are deleted. */
   readonly cuts = new Map<number, number>();
   /** A measure of the commit's work. It is 0 only if the batch is empty. */
@@ -31,7 +31,7 @@ export class Batch {
   chunkToWrite(id: number, index: number, before: Uint8Array | undefined): Uint8Array {
     const chunks = mapIn(this.chunks, id);
     let chunk = chunks.get(index);
-    if (chunk === undefined) {
+    if (!chunk) {
       chunk = new Uint8Array(CHUNK_BYTES);
       if (before !== undefined) chunk.set(before);
       chunks.set(index, chunk);
@@ -40,14 +40,30 @@ export class Batch {
     return chunk;
   }
 
-  /** Takes on the inodes and chunks of a later batch, which no longer changes. Entries are left out. */
-  absorb(later: Batch): void {
+  deleteChunk(id: number, index: number): void {
+    mapIn(this.chunks, id).set(index, null);
+    this.bytes += ROW_BYTES;
+  }
+
+  /** For a batch that serves as a cache of the tables: it drops the chunks that `later` has changed or deleted. */
+  forgetChunksOf(later: Batch): void {
+    for (const [id, from] of later.cuts) this.#dropFrom(id, from);
+    for (const [id, written] of later.chunks)
+      for (const index of written.keys()) this.chunks.get(id)?.delete(index);
+  }
+
+  /** For such a cache: it takes on the inodes of a batch that is committed, and perhaps its chunks. */
+  absorb(later: Batch, { wantsChunks }: { readonly wantsChunks: boolean }): void {
     for (const [id, inode] of later.inodes) this.setInode(id, inode);
-    for (const [id, from] of later.cuts) this.cut(id, from, 0);
+    if (!wantsChunks) {
+      this.forgetChunksOf(later);
+      return;
+    }
+    for (const [id, from] of later.cuts) this.#dropFrom(id, from);
     for (const [id, written] of later.chunks) {
       const chunks = mapIn(this.chunks, id);
       for (const [index, chunk] of written) {
-        if (!chunks.has(index)) this.bytes += CHUNK_BYTES;
+        if (!chunks.get(index)) this.bytes += chunk?.length ?? ROW_BYTES;
         chunks.set(index, chunk);
       }
     }
@@ -57,6 +73,10 @@ export class Batch {
   cut(id: number, from: number, rows: number): void {
     this.cuts.set(id, Math.min(from, this.cuts.get(id) ?? from));
     this.bytes += (1 + rows) * ROW_BYTES;
+    this.#dropFrom(id, from);
+  }
+
+  #dropFrom(id: number, from: number): void {
     const chunks = this.chunks.get(id);
     for (const index of chunks?.keys() ?? []) if (index >= from) chunks!.delete(index);
   }

@@ -2,6 +2,7 @@
 
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Timers } from "../../base/clock.js";
+import { codeOf } from "../../base/thrown.js";
 import { sleep } from "../../base/wait.js";
 
 const RETRY_MS = 50;
@@ -21,10 +22,6 @@ export interface Connection {
   read(sql: string, ...values: Value[]): Promise<Row[]>;
   /** Runs `work` in a transaction that may write, and resolves when that is committed. */
   transact<T>(work: (run: Run) => T): Promise<T>;
-}
-
-export function codeOf(error: unknown): unknown {
-  return (error as { readonly code?: unknown } | null)?.code;
 }
 
 export function isPassing(error: unknown): boolean {

@@ -12,6 +12,8 @@ export function connectionTo(database: ReplicatedDatabase): Connection {
   // A read on the writer's connection would wait for its commit.
   const reader = database.connectSync({ readonly: true, timeout: READ_TIMEOUT_MS });
   const writer = database.connectSync();
+  // Backups leave out free pages. This clears what a deleted file has had in the others.
+  writer.pragma("secure_delete = FAST");
   const read = runnerOf(reader);
   const write = runnerOf(writer);
   const transaction = writer.transaction((work: (run: Run) => unknown) => work(write));

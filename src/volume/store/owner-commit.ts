@@ -1,7 +1,8 @@
 // How long an owner goes on trying a commit (M5).
 import type { CancelSignal } from "../../base/cancel.js";
 import type { Timers } from "../../base/clock.js";
-import { type Connection, codeOf, isPassing, persist, type Run } from "./connection.js";
+import { codeOf } from "../../base/thrown.js";
+import { type Connection, isPassing, persist, type Run } from "./connection.js";
 import { EpochLost } from "./tenure.js";
 
 const FAILING_MS = 30_000;

@@ -8,6 +8,8 @@ export const MAX_CHUNKS = 2 ** INDEX_BITS;
 export const MAX_INODE = 2 ** (63 - INDEX_BITS) - 1;
 export const MAX_FILE_BYTES = MAX_CHUNKS * CHUNK_BYTES;
 export const MAX_NAME_BYTES = 255;
+/** A listing starts here, above all entries. */
+export const TOP_POSITION = Number.MAX_SAFE_INTEGER;
 
 /** The bits of a mode, as in `stat`. */
 export const Mode = {
@@ -31,10 +33,12 @@ export interface Inode {
   readonly device: number;
   /** Of a directory: the number of its entries. */
   readonly size: number;
-  /** The three times are in nanoseconds since 1970. */
+  /** The four times are in nanoseconds since 1970. */
   readonly atime: bigint;
   readonly mtime: bigint;
   readonly ctime: bigint;
+  /** When it was created. If the first format has stored it, this is its last change in that format. */
+  readonly btime: bigint;
   /** Of a symbolic link. */
   readonly target: Uint8Array | null;
   /** Of a directory: the one that contains it. */
@@ -43,6 +47,8 @@ export interface Inode {
   readonly lastPosition: number;
   /** The chunks from this index on are left from before a truncation. They count as zeros until they are deleted. */
   readonly staleFrom: number | null;
+  /** How many chunks it has, without stale ones. Null if the first format has stored it, or too many were to count. */
+  readonly chunks: number | null;
 }
 
 export interface Entry {
@@ -51,7 +57,10 @@ export interface Entry {
   readonly inode: number;
   /** The type bits of that inode's mode. */
   readonly type: number;
-  /** A listing goes by it, so it can continue although entries come and go. It is at least 1. */
+  /**
+   * A listing goes from the highest position to the lowest, which is at least 1. So it ends, however many entries are
+   * added meanwhile. A name keeps its position when a rename gives it another inode.
+   */
   readonly position: number;
 }
 
@@ -67,6 +76,11 @@ export function chunkCount(bytes: number): number {
   return Math.ceil(bytes / CHUNK_BYTES);
 }
 
+/** The chunks from this index on are missing or stale. */
+export function endOfChunks({ size, staleFrom }: Inode): number {
+  return Math.min(chunkCount(size), staleFrom ?? MAX_CHUNKS);
+}
+
 /** It has no links yet, apart from that of a directory to itself. */
 export function newInode(
   id: number,
@@ -74,7 +88,7 @@ export function newInode(
   now: bigint,
 ): Inode {
   const links = isDirectory({ mode }) ? 1 : 0;
-  const times = { atime: now, mtime: now, ctime: now };
+  const times = { atime: now, mtime: now, ctime: now, btime: now };
   return {
     id,
     mode,
@@ -88,5 +102,6 @@ export function newInode(
     parent: ROOT,
     lastPosition: 0,
     staleFrom: null,
+    chunks: 0,
   };
 }

@@ -3,10 +3,12 @@ import type { Row, Run } from "./connection.js";
 import { ROOT } from "./records.js";
 
 /** A volume is created in this format, which every release can read, and is upgraded once all members allow it (V7). */
-const FIRST_FORMAT = 1;
+export const FIRST_FORMAT = 1;
 export const NEWEST_FORMAT = 2;
 /** "SynV", in the header of the SQLite file, where it tells a volume from an ordinary database without a query. */
 export const VOLUME_APPLICATION_ID = 0x53796e56;
+
+export const CHUNKS_TABLE = "volume_chunks";
 
 const DEFINITIONS = [
   `PRAGMA application_id = ${VOLUME_APPLICATION_ID}`,
@@ -31,6 +33,8 @@ const ADDED_IN_FORMAT_2 = [
   "volume_head ADD COLUMN hostname TEXT",
   "volume_head ADD COLUMN path TEXT",
   "volume_head ADD COLUMN stopped_in TEXT",
+  "volume_inodes ADD COLUMN btime INTEGER",
+  "volume_inodes ADD COLUMN chunks INTEGER",
 ];
 
 export const IDENTIFICATION =

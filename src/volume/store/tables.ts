@@ -4,8 +4,9 @@ import { assert } from "../../base/assert.js";
 import { bytesOfLatin1, latin1OfBytes } from "../../base/latin1.js";
 import type { Batch } from "./batch.js";
 import type { Connection, Row, Run, Value } from "./connection.js";
+import { inodeOf, putInode } from "./inode-rows.js";
 import { CHUNK_BYTES, type Entry, INDEX_BITS, type Inode, MAX_CHUNKS } from "./records.js";
-import { createTables, IDENTIFICATION, isVolume } from "./schema.js";
+import { createTables, FIRST_FORMAT, IDENTIFICATION, isVolume } from "./schema.js";
 import { beginEpoch, type Claim, EpochLost } from "./tenure.js";
 
 /** What an owner starts from. */
@@ -28,7 +29,7 @@ export interface Commit {
 export function takeOver(run: Run, claim: Claim, root: Inode): Epoch {
   if (!isVolume(run(IDENTIFICATION))) {
     createTables(run);
-    putInode(run, root);
+    putInode(run, FIRST_FORMAT, root);
   }
   beginEpoch(run, claim);
   const lastInode = Number(run("SELECT last_inode FROM volume_head")[0]![0]);
@@ -37,14 +38,15 @@ export function takeOver(run: Run, claim: Claim, root: Inode): Epoch {
 
 /** Returns the space in the database's file that no row uses afterwards. Throws `EpochLost`. */
 export function applyCommit(run: Run, { epoch, number, lastInode, batch }: Commit): number {
-  const [head] = run("SELECT commits FROM volume_head WHERE epoch = ?", epoch);
+  const [head] = run("SELECT commits, format FROM volume_head WHERE epoch = ?", epoch);
   if (head === undefined) throw new EpochLost();
-  if (Number(head[0]) === number) return freeBytesOf(run);
-  assert(Number(head[0]) === number - 1, "no commit is skipped (M5)");
+  const [commits, format] = head.map(Number);
+  if (commits === number) return freeBytesOf(run);
+  assert(commits === number - 1, "no commit is skipped (M5)");
   run("UPDATE volume_head SET commits = ?, last_inode = ?", number, lastInode);
   for (const [id, inode] of batch.inodes) {
     if (inode === null) run("DELETE FROM volume_inodes WHERE id = ?", id);
-    else putInode(run, inode);
+    else putInode(run, format!, inode);
   }
   for (const [directory, entries] of batch.entries)
     for (const [name, entry] of entries) putEntry(run, directory, name, entry);
@@ -52,6 +54,10 @@ export function applyCommit(run: Run, { epoch, number, lastInode, batch }: Commi
     run("DELETE FROM volume_chunks WHERE key BETWEEN ? AND ?", keyOf(id, from), keyOf(id, MAX_CHUNKS - 1));
   for (const [id, chunks] of batch.chunks) {
     for (const [index, chunk] of chunks) {
+      if (chunk === null) {
+        run("DELETE FROM volume_chunks WHERE key = ?", keyOf(id, index));
+        continue;
+      }
       // The last chunk of a file has only the bytes that the file has.
       const bytes = chunk.subarray(0, Math.max(0, (batch.inodes.get(id)?.size ?? 0) - index * CHUNK_BYTES));
       run(
@@ -82,9 +88,10 @@ export class Tables {
     return row === undefined ? null : entryOf(row);
   }
 
-  async entriesAfter(directory: number, position: number, limit: number): Promise<Entry[]> {
+  /** Up to `limit` entries, from the highest position down. */
+  async entriesBelow(directory: number, position: number, limit: number): Promise<Entry[]> {
     const rows = await this.#read(
-      `${ENTRIES} AND position > ? ORDER BY position LIMIT ?`,
+      `${ENTRIES} AND position < ? ORDER BY position DESC LIMIT ?`,
       directory,
       position,
       BigInt(limit),
@@ -106,6 +113,13 @@ export class Tables {
       BigInt(limit),
     );
     return new Map(rows.map(([key, bytes]) => [indexOf(key), bytes as Uint8Array]));
+  }
+
+  /** The indexes of what `chunks` would give. */
+  async indexes(id: number, first: number, last: number, limit: number): Promise<number[]> {
+    const sql = "SELECT key FROM volume_chunks WHERE key BETWEEN ? AND ? ORDER BY key LIMIT ?";
+    const rows = await this.#read(sql, keyOf(id, first), keyOf(id, last), BigInt(limit));
+    return rows.map(([key]) => indexOf(key));
   }
 
   /** The index from which `count` chunks exist up to `last`; null if fewer exist from `first` on. */
@@ -136,78 +150,7 @@ function indexOf(key: Value | undefined): number {
   return Number(BigInt.asUintN(INDEX_BITS, key as bigint));
 }
 
-function putInode(run: Run, inode: Inode): void {
-  const {
-    id,
-    mode,
-    uid,
-    gid,
-    links,
-    device,
-    size,
-    atime,
-    mtime,
-    ctime,
-    target,
-    parent,
-    lastPosition,
-    staleFrom,
-  } = inode;
-  const values = [
-    id,
-    mode,
-    uid,
-    gid,
-    links,
-    device,
-    size,
-    atime,
-    mtime,
-    ctime,
-    target,
-    parent,
-    lastPosition,
-    staleFrom,
-  ];
-  run("REPLACE INTO volume_inodes VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)", ...values);
-}
-
-function inodeOf(row: Row): Inode {
-  const [
-    id,
-    mode,
-    uid,
-    gid,
-    links,
-    device,
-    size,
-    atime,
-    mtime,
-    ctime,
-    target,
-    parent,
-    lastPosition,
-    staleFrom,
-  ] = row;
-  return {
-    id: Number(id),
-    mode: Number(mode),
-    uid: Number(uid),
-    gid: Number(gid),
-    links: Number(links),
-    device: Number(device),
-    size: Number(size),
-    atime: atime as bigint,
-    mtime: mtime as bigint,
-    ctime: ctime as bigint,
-    target: target as Uint8Array | null,
-    parent: Number(parent),
-    lastPosition: Number(lastPosition),
-    staleFrom: staleFrom === null ? null : Number(staleFrom),
-  };
-}
-
-function putEntry(run: Run, directory: number, name: string, entry: Entry | null): void {
+export function putEntry(run: Run, directory: number, name: string, entry: Entry | null): void {
   const bytes = bytesOfLatin1(name);
   if (entry === null) run("DELETE FROM volume_entries WHERE directory = ? AND name = ?", directory, bytes);
   else

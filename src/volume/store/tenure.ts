@@ -31,14 +31,14 @@ export class EpochLost extends Error {
 }
 
 /** Null if no volume has been created yet. Rejects with `NotAVolume`. */
-export async function readTenure(connection: Connection): Promise<Tenure | null> {
+export async function readTenure(connection: Pick<Connection, "read">): Promise<Tenure | null> {
   if (!isVolume(await connection.read(IDENTIFICATION))) return null;
   checkFormat(Number((await connection.read("SELECT format FROM volume_head"))[0]?.[0]));
   return readTenureAgain(connection);
 }
 
 /** Skips the identification, so the caller must already know that the database is a volume. */
-export async function readTenureAgain(connection: Connection): Promise<Tenure> {
+export async function readTenureAgain(connection: Pick<Connection, "read">): Promise<Tenure> {
   const [row] = await connection.read(
     "SELECT format, epoch, claim, member, relay_port, timeout_ms, successor, failures FROM volume_head",
   );

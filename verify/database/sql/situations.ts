@@ -31,6 +31,7 @@ export const SQL_SITUATIONS = [
   "a program stalls for seconds",
   "a replica's thread dies with calls in flight",
   "a replica is idle",
+  "a snapshot without free pages is installed",
   "a port falls silent",
   "the answer of a port gets lost",
   "a full port or a proxy turns a request away",

@@ -20,7 +20,7 @@ import { ArchiveCheck } from "../../archive/archive-check.js";
 import { type Dice, streamOf } from "../../dice.js";
 import { drawShape } from "../cluster-shape.js";
 import { Faults } from "../faults.js";
-import { watchMachine } from "../machine-checks.js";
+import { watchMachine, watchOmissions } from "../machine-checks.js";
 import { tinySizes } from "../tiny-sizes.js";
 import { DatabaseCluster } from "../world/cluster.js";
 import type { DatabaseLife, NewProcess } from "../world/machine.js";
@@ -182,6 +182,7 @@ export class Stage {
     const { world } = this;
     const { replica, sessions } = life;
     watchMachine(world, life, this.reach);
+    watchOmissions(life, () => this.reach("a snapshot without free pages is installed"));
     this.archive.past.follow(life.machine, () => world.time.wallNow());
     this.ports.add(life, sessions);
     this.#watchInPlace(sessions.context.inPlace, "a read runs in place");

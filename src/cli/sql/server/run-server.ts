@@ -9,12 +9,12 @@ import type { Port } from "../../../sql/api/port.js";
 import { VOLUME_APPLICATION_ID } from "../../../volume/store/schema.js";
 import { printReady } from "../../daemon/log-output.js";
 import { listenForMonitors } from "../../daemon/monitor-port.js";
+import { type Daemon, runDaemon } from "../../daemon/replica/run-daemon.js";
+import { adminTokens, clientTokens, parseTokens } from "../../daemon/replica/token.js";
 import type { AllSettings } from "../../daemon/settings.js";
 import { CommandFailed, UsageError } from "../../failures.js";
-import { adminTokens, clientTokens, parseTokens } from "../token.js";
 import { planServer, type SqlPlan } from "./plan.js";
 import { listenForClients, type Tokens } from "./ports.js";
-import { type Daemon, runDaemon } from "./run-daemon.js";
 import { readStandIn } from "./stand-in.js";
 import { followTokenFile } from "./token-file.js";
 

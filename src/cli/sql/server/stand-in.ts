@@ -10,6 +10,7 @@ import { NodeDisk } from "../../../library/node/directory/node-disk.js";
 import { readStored } from "../../../library/wal/identity.js";
 import { IDENTITY_NAME } from "../../../library/wal/open-log.js";
 import type { KnownCluster } from "../../../library/wal/ownership.js";
+import { hasPeerTls } from "../../daemon/replica/plan.js";
 import type { AllSettings } from "../../daemon/settings.js";
 import { UsageError } from "../../failures.js";
 
@@ -64,8 +65,4 @@ export function standInOptions(settings: AllSettings, stored: StoredReplica): Pa
     members: Object.fromEntries(members.map((member) => [member.id, member.address])),
     names: Object.fromEntries(members.flatMap((member) => (member.name ? [[member.id, member.name]] : []))),
   };
-}
-
-export function hasPeerTls(settings: AllSettings): boolean {
-  return [...settings.keys()].some((name) => name.startsWith("peer-"));
 }

@@ -7,7 +7,7 @@ import { isDeepStrictEqual } from "node:util";
 import { messageOf } from "../../../base/thrown.js";
 import type { PortToken } from "../../../sql/api/listen-options.js";
 import { asUtf8 } from "../../../transport/tls/as-utf8.js";
-import { isCutOff } from "../token.js";
+import { isCutOff } from "../../daemon/replica/token.js";
 
 const POLL_MS = 500;
 

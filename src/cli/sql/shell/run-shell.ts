@@ -7,10 +7,10 @@ import type { Command } from "commander";
 import { printableLine } from "../../../base/printable.js";
 import { withTemporaryFile } from "../../../library/node/backup/local-files.js";
 import { asUtf8 } from "../../../transport/tls/as-utf8.js";
+import { givenSettings } from "../../daemon/replica/settings.js";
+import { readToken } from "../../daemon/replica/token.js";
 import { CommandFailed, UsageError } from "../../failures.js";
 import { isDataDirectory } from "../../stored/backup-source.js";
-import { givenSettings } from "../server/settings.js";
-import { readToken } from "../token.js";
 import { ShellError } from "./answers.js";
 import { Connection } from "./connection.js";
 import { asCsv, asInserts, asJson, asTable, type Format } from "./formats.js";
@@ -106,7 +106,7 @@ export async function withReplica(
 /** The statements run on a temporary copy, so nothing can change the backup. */
 async function withBackup(command: Command, backup: string, stop: AbortSignal, use: Use): Promise<void> {
   if (!backup.startsWith("s3://")) checkFile(backup);
-  const { openRestored } = await import("../restore.js");
+  const { openRestored } = await import("../../recovery/restore.js");
   await withTemporaryFile(async (dataDir) => {
     const database = await openRestored(command, backup, dataDir);
     try {

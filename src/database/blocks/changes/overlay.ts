@@ -14,8 +14,12 @@ import {
 import { BlockPool } from "../files/block-pool.js";
 import type { ScratchDisk } from "../files/disk.js";
 import { type ByteFile, ScratchFile } from "../files/scratch-file.js";
+import { reusedBlocks } from "../free-list.js";
 import type { PageSizes } from "../sizes.js";
-import { encodePatch } from "./patches.js";
+import { encodePatch, encodeWholePatch } from "./patches.js";
+
+/** For more, a piece gets its memory at once, because growing would copy it again and again. */
+const MANY_BLOCKS = 64;
 
 /** A part of an overlay's changes, as plain data. */
 export interface Piece {
@@ -54,6 +58,8 @@ export class Overlay implements ByteFile {
   #pending: Layer;
   /** The blocks that no piece has covered yet, in descending order. Null until `seal`. */
   #unsent: number[] | null = null;
+  /** Those of them that are free pages in the base. */
+  #reused: ReadonlySet<number> = new Set();
 
   /** `base` must stay pinned until the last piece has been taken. */
   constructor(source: BlockSource, base: Snapshot, disk: ScratchDisk, sizes: PageSizes) {
@@ -150,6 +156,12 @@ export class Overlay implements ByteFile {
     for (let block = floor; block < blockCount(size); block += 1) unsent.push(block);
     this.#unsent = unsent.sort((a, b) => b - a);
     const blocks = unsent.length;
+    if (blocks > 0)
+      this.#reused = reusedBlocks(
+        { blocks: blockCount(this.base.size), read: (block) => this.#source.readBlock(this.base, block) },
+        { blocks: blockCount(size), read: (block) => this.#readBlock(block) },
+        (block) => block >= floor || frames.has(block),
+      );
     const first = this.nextPiece();
     return first.patches.length === 0 && size === this.base.size
       ? null
@@ -162,15 +174,25 @@ export class Overlay implements ByteFile {
     assert(unsent !== null, "pieces come from a sealed overlay");
     const { pieceBytes, pieceBlocks } = this.#sizes;
     const writer = ByteWriter.forShort();
-    if (unsent.length * BLOCK_BYTES > pieceBytes) writer.reserve(pieceBytes + 2 * BLOCK_BYTES);
+    if (unsent.length > MANY_BLOCKS)
+      writer.reserve(Math.min(pieceBytes, unsent.length * BLOCK_BYTES) + 2 * BLOCK_BYTES);
     for (let count = 0; count < pieceBlocks && writer.length < pieceBytes; ) {
       const block = unsent.pop();
       if (block === undefined) break;
-      const isNew = block >= blockCount(this.base.size);
-      const before = isNew ? ZERO_BLOCK : this.#source.readBlock(this.base, block);
-      if (encodePatch(writer, block, before, this.#readBlock(block), isNew)) count += 1;
+      if (this.#encode(writer, block)) count += 1;
     }
     return { patches: writer.take(), isLast: unsent.length === 0 };
+  }
+
+  /** Returns false if the block needs no patch. */
+  #encode(writer: ByteWriter, block: number): boolean {
+    if (this.#reused.has(block)) {
+      encodeWholePatch(writer, block, this.#readBlock(block));
+      return true;
+    }
+    const isNew = block >= blockCount(this.base.size);
+    const before = isNew ? ZERO_BLOCK : this.#source.readBlock(this.base, block);
+    return encodePatch(writer, block, before, this.#readBlock(block), isNew);
   }
 
   close(): void {

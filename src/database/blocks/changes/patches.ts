@@ -44,17 +44,29 @@ export function encodePatch(
   return true;
 }
 
+/** For a block whose old bytes may differ between replicas (rule 10). */
+export function encodeWholePatch(writer: ByteWriter, number: number, after: Uint8Array): void {
+  writer.varint(number);
+  writer.u32(crc32(after));
+  writer.bytes(after);
+  writer.varint(0);
+  writer.varint(0);
+}
+
 function nextDifference(old: Int32Array, now: Int32Array, from: number): number {
   let at = from;
   while (at < WORDS && old[at] === now[at]) at += 1;
   return at;
 }
 
-/** Returns the new blocks, by patching what `copyOf` returns. Their numbers must ascend from above `after`. */
+/**
+ * Returns the new blocks, by patching what `copyOf` returns, whose content does not matter if all of it
+ * `isOverwritten`. Their numbers must ascend from above `after`.
+ */
 export function applyPatches(
   patches: Uint8Array,
   after: number,
-  copyOf: (block: number) => Uint8Array,
+  copyOf: (block: number, isOverwritten: boolean) => Uint8Array,
 ): Block[] {
   const reader = new ByteReader(patches);
   const blocks: Block[] = [];
@@ -63,8 +75,9 @@ export function applyPatches(
     const sum = reader.u32();
     if (number <= (blocks.at(-1)?.number ?? after))
       throw new MalformedEntry(`block ${number} is out of order`);
-    const bytes = copyOf(number);
-    for (let range = reader.bytes(); range.length > 0; range = reader.bytes()) {
+    const first = reader.bytes();
+    const bytes = copyOf(number, first.length === BLOCK_BYTES);
+    for (let range = first; range.length > 0; range = reader.bytes()) {
       const offset = reader.varint();
       if (offset + range.length > BLOCK_BYTES) throw new MalformedEntry(`a range exceeds block ${number}`);
       bytes.set(range, offset);

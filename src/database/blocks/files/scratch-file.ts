@@ -18,7 +18,7 @@ export interface ByteFile {
 
 /** Every transaction has scratch files, and allocating their blocks would cost more than filling them. */
 const spareBlocks: Uint8Array[] = [];
-const MOST_SPARE_BLOCKS = 64;
+const MOST_SPARE_BLOCKS = 512;
 
 export class ScratchFile implements ByteFile {
   readonly #disk: ScratchDisk;

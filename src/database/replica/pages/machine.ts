@@ -1,5 +1,6 @@
 // The state machine of `openDatabase`. It knows no SQL: its commands patch the blocks of a file, and their result says
 // whether they were applied. It has no queries, because connections read pinned snapshots through `Pages`.
+import { SINCE } from "../../../base/protocol-versions.js";
 import type { Stamp, StateMachine } from "../../../library/for-products/machines.js";
 import type { Replica } from "../../../library/for-products/replicas.js";
 import { decodeEntry, type Entry, encodeEntry } from "../../blocks/changes/entry.js";
@@ -37,8 +38,8 @@ export class PageMachine implements StateMachine<Entry, boolean, never, never> {
     return entry.kind === "commit" ? entry.grows : entry.kind === "piece";
   }
 
-  snapshot(): AsyncIterable<Uint8Array> {
-    return this.durable.snapshot();
+  snapshot(protocolVersion = 0): AsyncIterable<Uint8Array> {
+    return this.durable.snapshot({ omitsFreePages: protocolVersion >= SINCE.omittedPages });
   }
 
   /** Only the snapshot of another replica comes with `meta`. */

@@ -8,7 +8,7 @@ import { messageOf } from "../../../base/thrown.js";
 import { StateClosed, StateCorrupt } from "../../../library/for-products/errors.js";
 import { SQLITE_MAGIC } from "../../../library/for-products/files.js";
 import type { DurableState, ScrubStep, StatePlace } from "../../../library/for-products/machines.js";
-import { released, type Snapshot, Unreadable } from "../../blocks/blocks.js";
+import { BLOCK_BYTES, released, type Snapshot, Unreadable } from "../../blocks/blocks.js";
 import type { Entry } from "../../blocks/changes/entry.js";
 import { MalformedEntry } from "../../blocks/changes/patches.js";
 import { ChunkReader } from "../../blocks/files/chunk-reader.js";
@@ -22,7 +22,7 @@ import type { Journal } from "./saved/journal.js";
 import { DAMAGED_NAME, keptPagesAmong, recover, remainsBefore, setAside } from "./saved/recovery.js";
 import { SavedFile } from "./saved/saved-file.js";
 import { PageState } from "./state/page-state.js";
-import { encodeSnapshot, receiveSnapshot } from "./state/snapshot-format.js";
+import { encodeSnapshot, receiveSnapshot, type SnapshotForm } from "./state/snapshot-format.js";
 
 export interface StoreOptions {
   readonly openDisk: (place: StatePlace) => Promise<PageDisk>;
@@ -174,10 +174,10 @@ export class PageStore implements DurableState {
   }
 
   /** Not a generator, because the state must be captured now, and released even if the first chunk is never taken. */
-  snapshot(): AsyncIterable<Uint8Array> {
+  snapshot(form: SnapshotForm = { omitsFreePages: false }): AsyncIterable<Uint8Array> {
     const { state } = this;
     const capture = state.capture();
-    const chunks = encodeSnapshot(state, capture, this.sizes);
+    const chunks = encodeSnapshot(state, capture, this.sizes, form);
     const end = async (): Promise<IteratorResult<Uint8Array>> => {
       capture.release();
       return chunks.return(undefined);
@@ -186,7 +186,10 @@ export class PageStore implements DurableState {
       try {
         if (this.#states.length === 0) throw new StateClosed("the database is closed");
         const step = chunks.next();
-        return step.done === true ? end() : step;
+        if (step.done === true) return end();
+        // A reader pauses only when it has enough to write, and free pages give next to nothing.
+        if (form.omitsFreePages && step.value.length < BLOCK_BYTES) await state.saved.generation.disk.pause();
+        return step;
       } catch (error) {
         capture.release();
         const isEvicted = error instanceof Unreadable && error.reason === "evicted";

@@ -61,7 +61,7 @@ async function writeSynced(path: string, fill: Fill): Promise<void> {
   }
 }
 
-function partNameOf(path: string): string {
+export function partNameOf(path: string): string {
   return `${path}.${randomHex(4)}.part`;
 }
 

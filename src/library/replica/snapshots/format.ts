@@ -1,6 +1,6 @@
 // The bytes of a snapshot file (docs/internals/format.md): a first sector that describes the file, then frames with
 // checksums. Rule: a frame is valid only at its own position, and a file only if its frames match the overall checksum.
-import { ByteReader, ByteWriter, bytesEqual } from "../../../base/bytes.js";
+import { ByteReader, ByteWriter, bytesEqual, u32At } from "../../../base/bytes.js";
 import { crc32 } from "../../../base/crc32.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { DiskFile } from "../../wal/disk.js";
@@ -91,6 +91,16 @@ export function sealFrame(frame: Uint8Array, kind: FrameKind, number: number): v
   view.setUint32(0, crc32(frame, number, 4), true);
 }
 
+/** `bytes` includes the header. Nothing is checked. */
+export function headOfFrame(frame: Uint8Array): { readonly bytes: number; readonly kind: number } {
+  return { bytes: FRAME_HEAD + u32At(frame, 4), kind: u32At(frame, 8) };
+}
+
+/** Whether these are the bytes of a file's frame with this number. */
+export function isIntactFrame(frame: Uint8Array, number: number): boolean {
+  return crc32(frame, number, 4) === u32At(frame, 0);
+}
+
 /** Adds a frame to the checksum over all frames before it. */
 export function addToSum(sum: number, frame: Uint8Array): number {
   return crc32(frame, sum, 0, 4);
@@ -129,15 +139,12 @@ export class FrameRow {
    * Takes the next frame from the beginning of `bytes`. Null: it is not valid. Undefined: more bytes are needed.
    */
   take(bytes: Uint8Array): Frame | null | undefined {
-    const reader = new ByteReader(bytes);
-    const crc = reader.u32();
-    const length = FRAME_HEAD + reader.u32();
-    const kind = reader.u32();
-    if (reader.failed) return undefined;
+    if (bytes.length < FRAME_HEAD) return undefined;
+    const { bytes: length, kind } = headOfFrame(bytes);
     if (length > FRAME_BYTES || !this.#mayFollow(kind)) return null;
     if (length > bytes.length) return undefined;
-    if (crc32(bytes, this.frames, 4, length) !== crc) return null;
     const frame = { kind, position: this.position, raw: bytes.subarray(0, length) };
+    if (!isIntactFrame(frame.raw, this.frames)) return null;
     this.#lastKind = kind;
     this.position += length;
     this.frames += 1;

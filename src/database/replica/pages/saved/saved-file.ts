@@ -43,7 +43,7 @@ export class SavedFile implements BlockHolder {
   /** Describes what is in place. */
   head = FIRST_HEAD;
   /** A save that counts, but is not in place yet. */
-  #intent: { readonly head: Head; readonly journals: readonly Journal[] } | null = null;
+  #intent: { readonly head: Head; readonly journals: readonly Journal[]; readonly save?: Save } | null = null;
 
   private constructor(generation: Generation, pages: StoredFile, sumFile: StoredFile, sizes: PageSizes) {
     this.generation = generation;
@@ -150,7 +150,7 @@ export class SavedFile implements BlockHolder {
       if (isNoSpace(error)) await this.#trim();
       throw error;
     }
-    this.#intent = { head, journals };
+    this.#intent = { head, journals, save };
   }
 
   /** Lists the changed blocks that are only in memory, and then the sheets with the new checksums. */
@@ -185,10 +185,14 @@ export class SavedFile implements BlockHolder {
   /** A file system that never overwrites can be full even now. Then it must be called again. */
   async finish(): Promise<void> {
     assert(this.#intent !== null, "blocks change in place only after the intent is durable (rule 2)");
-    const { head, journals } = this.#intent;
+    const { head, journals, save } = this.#intent;
     for (const journal of journals) {
       const blocks = journal.numbers.slice(0, journal.countBelow(head.redoBelow));
-      await writeBlocks(this.pages, this.#sizes, blocks, (block, buffer) => journal.read(block, buffer));
+      // Unless the replica has restarted, the blocks of this journal are still in memory.
+      const holderOf = journal.number === SAVE_JOURNAL && save !== undefined ? save.holderOf : () => journal;
+      await writeBlocks(this.pages, this.#sizes, blocks, (block, buffer) =>
+        holderOf(block).read(block, buffer),
+      );
       const sheets = journal.numbers
         .slice(journal.countBelow(MOST_BLOCKS))
         .map((number) => number - MOST_BLOCKS);

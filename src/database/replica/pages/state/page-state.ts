@@ -2,6 +2,7 @@
 // versions that were kept for its snapshot, among the unsaved ones, and in the saved file.
 // Rule 7: `apply` changes only memory. It is synchronous, and every write to a stored file is not.
 import { assert } from "../../../../base/assert.js";
+import { crc32 } from "../../../../base/crc32.js";
 import { isNoSpace } from "../../../../base/no-space.js";
 import type { ScrubStep } from "../../../../library/for-products/machines.js";
 import { BLOCK_BYTES, blockCount, type Snapshot, ZERO_BLOCK } from "../../../blocks/blocks.js";
@@ -77,9 +78,9 @@ export class PageState {
     if (entry.base !== id) return false;
     if (entry.number > 0 && (staged?.id !== entry.id || staged.pieces !== entry.number)) return false;
     const earlier = entry.number > 0 ? this.#staged : null;
-    const blocks = applyPatches(entry.patches, earlier?.last ?? -1, (block) => {
-      const copy = earlier?.takeSpare() ?? new Uint8Array(BLOCK_BYTES);
-      copy.set(this.#readNewest(block));
+    const blocks = applyPatches(entry.patches, earlier?.last ?? -1, (block, isOverwritten) => {
+      const copy = earlier?.takeSpare() ?? this.#unsaved.takeSpare() ?? new Uint8Array(BLOCK_BYTES);
+      if (!isOverwritten) copy.set(this.#readNewest(block));
       return copy;
     });
     if ((blocks.at(-1)?.number ?? 0) >= MOST_BLOCKS) throw new MalformedEntry("the file would be too large");
@@ -167,6 +168,11 @@ export class PageState {
     return this.pins.readKept(snapshot, block) ?? this.#holderOf(snapshot.version, block).read(block, buffer);
   }
 
+  sumOf(snapshot: Snapshot, block: number): number {
+    const kept = this.pins.readKept(snapshot, block);
+    return kept === null ? this.#holderOf(snapshot.version, block).sumOf(block) : crc32(kept);
+  }
+
   #readNewest(block: number): Uint8Array {
     const { size, version } = this.current;
     return block < blockCount(size) ? this.#holderOf(version, block).read(block, this.#buffer) : ZERO_BLOCK;
@@ -202,7 +208,7 @@ export class PageState {
       await this.#preserve(snapshot, changed);
       await this.#preserve(snapshot, range(blockCount(snapshot.size), this.saved.blocks));
       await this.saved.finish();
-      this.#unsaved.dropUpTo(snapshot.version);
+      this.#unsaved.dropUpTo(snapshot.version, blockCount(2 * this.#sizes.saveBytes));
       this.table.setSaved(snapshot.version);
       capture.release();
       this.#unfinished = null;

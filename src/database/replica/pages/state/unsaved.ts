@@ -28,6 +28,13 @@ export class Unsaved {
   /** Oldest first. */
   #large: { readonly version: number; readonly journal: Journal }[] = [];
 
+  /** The memory of the blocks that the last save has written. New buffers would keep the garbage collector busy. */
+  #spare: Uint8Array[] = [];
+
+  takeSpare(): Uint8Array | undefined {
+    return this.#spare.pop();
+  }
+
   /** How much memory a save would free. */
   get bytes(): number {
     return this.#large.reduce(
@@ -69,14 +76,18 @@ export class Unsaved {
     return small !== undefined && small.version > large.version ? small : large.journal;
   }
 
-  /** The saved file has the state at `version` now. */
-  dropUpTo(version: number): void {
+  /** The saved file has the state at `version` now. It keeps the memory of at most `maxSpare` blocks. */
+  dropUpTo(version: number, maxSpare: number): void {
+    const dropped: Uint8Array[] = [];
     this.#large = this.#large.filter((each) => each.version > version);
     for (const [block, chain] of this.#chains) {
       const newer = chain.filter((each) => each.version > version);
+      for (const each of chain) if (each.version <= version) dropped.push(each.read());
       this.#inMemory -= chain.length - newer.length;
       if (newer.length === 0) this.#chains.delete(block);
       else this.#chains.set(block, newer);
     }
+    // So a small save frees what a burst has left.
+    this.#spare = dropped.concat(this.#spare.slice(0, dropped.length)).slice(0, maxSpare);
   }
 }
