@@ -91,8 +91,8 @@ npm run bench -- sqlite [options]
   --megabytes N   the size for large; default 1000. With it, commands measures a backup and catching up
 
 npm run bench -- volume [options]
-  a program under synod run, beside the same one on the local disk; needs node:sqlite and FUSE
-  --part PART     only rates, failover or size
+  a program under synod run, beside GlusterFS and the local disk; needs node:sqlite, root, FUSE and PostgreSQL
+  --part PART     only idle, rates, failover or size
   --files N       for size; default 200000
   --megabytes N   for size; default 5000
 
