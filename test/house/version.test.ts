@@ -18,8 +18,8 @@ test("the library, the lock file and the top section of the changelog have the v
 });
 
 test("the documents name the archives of this version", () => {
-  const text = ["deploying", "disaster-drill"]
-    .map((name) => readText(`docs/etcd-server/${name}.md`))
+  const text = ["install", "etcd-server/deploying", "etcd-server/disaster-drill"]
+    .map((name) => readText(`docs/${name}.md`))
     .join("");
   assert.deepEqual([...new Set(text.match(/\b\d+\.\d+\.\d+(?=-linux|\.tgz|`)/g))], [version]);
 });

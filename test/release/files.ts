@@ -56,7 +56,7 @@ test("systemd accepts the unit, and its command serves what the manual restores,
     "peer-secret: a secret that is long enough",
   ];
   writeFileSync(join(settings, "synod/synod.yaml"), lines.join("\n"));
-  const [restore] = /synod snapshot restore .*/.exec(readText("docs/etcd-server/discovery.md"))!;
+  const [restore] = /synod snapshot restore .*/.exec(readText("docs/restore.md"))!;
   const backup = join(state, "synod/last.snap");
   const old = await RealCluster.start(1);
   t.after(() => old.close());

@@ -1,4 +1,4 @@
-// Members with `--discover`, as real processes: the procedures of docs/etcd-server/discovery.md.
+// Members with `--discover`, as real processes: the procedures of docs/discovery.md and docs/restore.md.
 import assert from "node:assert/strict";
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

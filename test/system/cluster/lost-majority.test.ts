@@ -1,5 +1,5 @@
 // Two of three members are killed under load, and their disks are gone. With the commands of
-// docs/etcd-server/operations.md, the third becomes a new cluster that has every write which it had accepted.
+// docs/restore.md, the third becomes a new cluster that has every write which it had accepted.
 
 import assert from "node:assert/strict";
 import { rm } from "node:fs/promises";
@@ -72,7 +72,8 @@ test("a new cluster from the last member has every acknowledged write that this 
 
   const { folder } = cluster;
   const port = await freePorts([0, 1, 2, 3, 4, 5]);
-  const [save, create] = blocksOf("docs/etcd-server/operations.md", "sh", "## A majority is lost");
+  const [save] = blocksOf("docs/restore.md", "sh", "## Choose the backup");
+  const [create] = blocksOf("docs/restore.md", "sh", "## With fixed members");
   const run = (commands: string, name: string): Running => {
     const here = commands
       .replaceAll(

@@ -1,4 +1,4 @@
-// The commands of docs/backups.md restore a cluster in its old place, with its old token, under a
+// The commands of docs/backups.md and docs/restore.md restore a cluster in its old place, with its old token, under a
 // running client.
 
 import assert from "node:assert/strict";
@@ -21,10 +21,12 @@ test("after a restore, clients are told, fencing tokens grow, and no other resto
     await cluster.close();
   });
   const { folder } = cluster;
-  const [save, recipe] = blocksOf("docs/backups.md", "sh", "## Back up and restore the etcd server");
+  const [save] = blocksOf("docs/backups.md", "sh", "## Back up and restore the etcd server");
+  const [recipe] = blocksOf("docs/restore.md", "sh", "## With fixed members");
   const run = (commands: string, i: number, dataDir = `new-${i}`): Running => {
     const here = commands
       .replace(/^members=.*/, `members=${cluster.initialCluster()}`)
+      .replaceAll("backup.snap", "last.snap")
       .replace("10.0.0.1:2379", cluster.endpoint(i))
       .replaceAll("/var/lib/synod/data", join(folder, dataDir))
       .replaceAll("--name a", `--name ${cluster.members[i]!.name}`)

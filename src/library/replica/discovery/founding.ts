@@ -45,7 +45,7 @@ interface Founder {
 
 const MAJORITY_LOST = new Sentence([
   say`Only if a majority of its disks is lost for good: stop all ${REPLICA}s, restore a backup on one, and start the others `,
-  "with empty data directories, as Synod's docs/etcd-server/discovery.md describes",
+  "with empty data directories, as Synod's docs/restore.md describes",
 ]);
 
 /** Lists that overlap are enough to form a cluster together, but not to join one. */
