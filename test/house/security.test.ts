@@ -45,7 +45,9 @@ const CLAIMS: Record<string, ReturnType<typeof here>[] | typeof ADVICE> = {
     inFile("src/cli/etcd/serve/serve-plan")("without settings, a single member"),
   ],
   "This page is about": [SECURING],
-  "Please report": ADVICE,
+  "Synod has no address": ADVICE,
+  "Report a weakness": ADVICE,
+  "Do not post": ADVICE,
   "Fixes go into": ADVICE,
 
   "plain TCP": [peers("a cluster can change to TLS")],
