@@ -7,6 +7,7 @@ import { dirname, join, sep } from "node:path";
 import { test } from "node:test";
 import { TOURS } from "../../src/playground/model/tours/all.js";
 import { ROOT, readText } from "../support/checkout.js";
+import { blocksOf } from "../support/document-examples.js";
 import { LAYOUT } from "./layers.js";
 
 const DOCUMENTS = [
@@ -138,6 +139,20 @@ test("docs/internals/architecture.md has the layout of test/house/layers.ts", ()
       const isPure = LAYOUT.pure.some((folder) => `src/${part}/`.startsWith(`${folder}/`));
       assert.equal(rowOf(part)![2], isPure ? "yes" : "no", part);
     }
+  }
+});
+
+test("the picture of architecture.md has a path for each import of layers.ts, and no other arrow", () => {
+  const [picture] = blocksOf("docs/internals/architecture.md", "mermaid");
+  const arrows = [...picture!.matchAll(/^ +(.+) --> (.+)$/gm)].flatMap(([, sources, targets]) =>
+    sources!.split(" & ").flatMap((from) => targets!.split(" & ").map((to) => ({ from, to }))),
+  );
+  const importsOf = (folder: string) => LAYOUT.imports[`src/${folder}`]!.map((path) => path.split("/")[1]!);
+  const reaches = (start: string, end: string): boolean =>
+    arrows.some(({ from, to }) => from === start && (to === end || reaches(to, end)));
+  for (const { from, to } of arrows) assert.ok(importsOf(from).includes(to), `${from} may not import ${to}`);
+  for (const from of LAYOUT.order.src!.filter((name) => !name.endsWith(".ts"))) {
+    for (const to of importsOf(from)) assert.ok(reaches(from, to), `no path from ${from} to ${to}`);
   }
 });
 
