@@ -153,6 +153,7 @@ need_venv() {
 need_volume_programs() {
   need_postgresql
   unless_found cargo cargo
+  unless_found debootstrap debootstrap
   unless_found git git
   unless_found nginx nginx-light
   unless_found rabbitmq-server rabbitmq-server

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { ROOT } from "../support/checkout.js";
 import { start } from "../support/process.js";
 
-const CACHE = join(ROOT, "node_modules/.cache/volume");
+export const CACHE = join(ROOT, "node_modules/.cache/volume");
 
 /** Each resolves with the path of the program. */
 export async function fromCrates(name: string, version: string): Promise<string> {

@@ -11,6 +11,8 @@ const SOCK_DGRAM = 2 | 0o2_000_000;
 const MAX_NAME_BYTES = 108;
 /** How often a slow start asks systemd for more time, each time for twice this long. */
 const EXTEND_MS = 15_000;
+/** systemd's default for `TimeoutStopSec`. */
+const USUAL_STOP_MS = 90_000;
 
 export class Systemd {
   readonly #socket: string | undefined;
@@ -33,9 +35,11 @@ export class Systemd {
     return this.#tell("READY=1");
   }
 
-  stopping(): Promise<void> {
+  /** `waitMs` is how long the settings let the stop wait for others. systemd is asked to allow that too. */
+  stopping(waitMs?: number): Promise<void> {
     clearInterval(this.#timer);
-    return this.#tell("STOPPING=1");
+    const more = waitMs === undefined ? "" : `\nEXTEND_TIMEOUT_USEC=${(waitMs + USUAL_STOP_MS) * 1000}`;
+    return this.#tell(`STOPPING=1${more}`);
   }
 
   /** Errors are only logged, because the server works with or without systemd. */

@@ -130,7 +130,8 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   const crashed = database.crashed.then((error) => Promise.reject(error));
   void stop.then((reason) => {
     logger.info({ reason }, "shutting down");
-    void systemd.stopping();
+    // First the command has that time, and then its last answers.
+    void systemd.stopping(2 * plan.shutdownTimeoutMs + plan.failoverTimeoutMs);
     supervised.isStopping = true;
     forwarder.stopListening();
   });

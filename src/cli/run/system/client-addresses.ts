@@ -21,6 +21,8 @@ const SOCK_STREAM = 1;
 const TRANSPARENT = { 4: [0, 19], 6: [41, 75] } as const;
 /** Tables with low numbers are the operator's. */
 const FIRST_TABLE = 2 ** 30;
+/** As a number, because `ip` finds names in /etc/protocols, which a small system lacks. */
+const TCP = 6;
 /** Before the rules of a VPN, for example. With a fixed one, the kernel refuses to add a rule twice. */
 const PREFERENCE = 1;
 const IP_TIMEOUT_MS = 10_000;
@@ -112,7 +114,7 @@ export class RoutedClientAddresses implements ClientAddresses {
     for (const version of this.#versions) {
       const targets = this.#targets.filter(({ host }) => isIP(host) === version);
       const rules = new Set(
-        targets.map(({ host, port }) => `from ${host} iif lo ipproto tcp sport ${port} ${table}`),
+        targets.map(({ host, port }) => `from ${host} iif lo ipproto ${TCP} sport ${port} ${table}`),
       );
       await ip(version, `route replace local default dev lo ${table}`);
       for (const rule of rules) await ip(version, `rule add pref ${PREFERENCE} ${rule}`, "File exists");

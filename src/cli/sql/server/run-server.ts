@@ -97,7 +97,7 @@ async function serve(plan: SqlPlan, tokens: GivenTokens, daemon: Daemon): Promis
     followTokens(tokens, port, database, logger);
     const reason = await Promise.race([stop, run()]);
     logger.info({ reason }, "shutting down");
-    void systemd.stopping();
+    void systemd.stopping(plan.drain.delayMs + plan.drain.timeoutMs);
     isStopping = true;
     if (!(await port.drain(new NodeClock(), plan.drain)))
       logger.warn(
