@@ -181,7 +181,7 @@ export const SHIFTS = {
   volume: {
     needs: ["fuse", "volume_programs"],
     commands: [],
-    tests: ["test/volume/", "test/volume/offline.system.test"],
+    tests: ["test/volume/"],
     searches: ["volume"],
   },
 } satisfies Record<string, Part>;

@@ -11,10 +11,13 @@ const pages = readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8
 const GUIDES = ["README.md", ...pages.map((name) => `docs/${name}`)];
 const CHART = ["statefulset", "rescue"].map((name) => `deploy/helm/synod/templates/${name}.yaml`);
 
-test("the guides, the unit, the image and the chart have the same data directory", () => {
+test("the guides, the unit, the image and the chart have the same data directory, and synod run has its own", () => {
   const text = [...GUIDES, ...CHART, "deploy/synod.service", "deploy/Dockerfile"].map(readText).join("\n");
   const paths = [...text.matchAll(/(?:data[-_]dir|synod check|synod status)[ =:]+(\/var\/[\w/-]+)/gi)];
-  assert.deepEqual([...new Set(paths.map(([, path]) => path))], ["/var/lib/synod/data"]);
+  assert.deepEqual(
+    [...new Set(paths.map(([, path]) => path))],
+    ["/var/lib/synod/data", "/var/lib/synod-run/data"],
+  );
 });
 
 test("no guide waits for a replica without a time limit", () => {

@@ -212,7 +212,8 @@ test(
       await step("the unit does not start empty beside the data directory of release 0.8.0", async () => {
         await machines.shell(
           1,
-          `systemctl disable --now synod synod-run; rm -r /var/lib/synod/data; mv /var/lib/synod-run/data /var/lib/synod/data
+          `systemctl disable --now synod synod-run; rm -r /var/lib/synod/data
+        mv /var/lib/synod-run/data /var/lib/synod/data
         ! systemctl start synod-run; systemctl stop synod-run; test ! -e /var/lib/synod-run/data`,
         );
         const [, move] = /run: (mv \S+ \S+)/.exec(await machines.journal(1))!;
