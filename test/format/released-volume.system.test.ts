@@ -38,7 +38,7 @@ const CHANGES = `
 const CHANGED = `
   cat many/new a/b/hard relative moved/inside; test ! -e names
   tail -c +5001 half-swept | tr -d '\\0'; echo
-  ls -U many | tail -n 1; stat -c %i many/new`;
+  ls -U many | sed -n 1p; stat -c %i many/new`;
 
 async function leftoversIn(dataDir: string): Promise<unknown> {
   const database = openDatabase({ dataDir });

@@ -34,5 +34,5 @@ test("pjdfstest passes, apart from what needs a remount, a second file system or
   writeFileSync(config, lines.join("\n"));
   const output = await volume.shell(`${await fromCrates("pjdfstest", "0.2.2")} -c ${config} -p "$0"`);
   t.diagnostic(output.trim().split("\n").at(-1)!);
-  assert.match(output, / 0 failed, 21 skipped, 377 passed/);
+  assert.match(output, / 0 failed, 16 skipped, 382 passed/);
 });
