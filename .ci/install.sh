@@ -84,8 +84,14 @@ need_chromium() {
   unless_found chromium chromium
 }
 
+# A later version may no longer speak to the Docker of Debian 12.
+need_compose() {
+  unless_found_conda docker-compose docker-compose=5.5.1
+}
+
 # For the tests of the release archive and of deploy/.
 need_deploy() {
+  need_compose
   need_go
   need_kubernetes
   unless_found bwrap bubblewrap
@@ -93,7 +99,6 @@ need_deploy() {
   unless_found python3 python3
   unless_found systemd-analyze systemd
   unless_found_conda actionlint actionlint=1.7.12
-  unless_found_conda docker-compose docker-compose
   unless_found_conda helm kubernetes-helm=4.2.0
   unless_found_conda weed seaweedfs=4.18
   # Installing this package would start a server.

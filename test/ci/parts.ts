@@ -6,6 +6,7 @@ import type { SearchName } from "../../verify/search/searches.js";
 export type Need =
   | "addons"
   | "chromium"
+  | "compose"
   | "deploy"
   | "etcd_programs"
   | "fuse"
@@ -179,7 +180,7 @@ export const SHIFTS = {
     searches: ["shards", "objects", "shard-trials", "packs"],
   },
   volume: {
-    needs: ["fuse", "volume_programs"],
+    needs: ["fuse", "volume_programs", "compose"],
     commands: [],
     tests: ["test/volume/"],
     searches: ["volume"],

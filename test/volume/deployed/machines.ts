@@ -1,4 +1,4 @@
-// Three Debian machines that real systemd has booted, as containers on the network of `Hosts`. They need root.
+// Three Debian machines with real systemd and Docker, as containers on the network of `Hosts`. They need root.
 import assert from "node:assert/strict";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -9,18 +9,35 @@ import { until } from "../../support/until.js";
 import { HOSTS, type Hosts, withHosts } from "../hosts.js";
 import { CACHE } from "../installing.js";
 
-const PACKAGES = "systemd,systemd-sysv,dbus,systemd-container,sudo,curl,iproute2,openssl,libstdc++6,procps";
-/** systemd manages the groups beneath its own, in one hierarchy or in two. */
-const HIERARCHIES = existsSync("/sys/fs/cgroup/unified")
-  ? ["/sys/fs/cgroup/systemd", "/sys/fs/cgroup/unified"]
-  : ["/sys/fs/cgroup"];
-/** The container's own systemd-nspawn is used, because installing one would upgrade this machine's systemd. */
+const PACKAGES =
+  "systemd,systemd-sysv,dbus,systemd-container,sudo,curl,iproute2,openssl,libstdc++6,procps,docker.io";
+const CGROUPS = "/sys/fs/cgroup";
+/** systemd and Docker manage the groups beneath the machine's own: in one hierarchy, or in one for each controller. */
+const HIERARCHIES = existsSync(join(CGROUPS, "cgroup.procs"))
+  ? [CGROUPS]
+  : readdirSync(CGROUPS, { withFileTypes: true })
+      .filter((entry) => entry.isDirectory())
+      .map(({ name }) => join(CGROUPS, name));
+/**
+ * The container's own systemd-nspawn is used, because installing one would upgrade this machine's systemd. Docker sets
+ * up its own network, uses key rings, and cannot put its layers on an overlay.
+ */
 const BOOT = `
-  for group in $GROUPS_TO_JOIN; do mkdir -p $group; echo $$ >$group/cgroup.procs; done
+  for group in $GROUPS_TO_JOIN; do
+    mkdir -p $group
+    case $group in */cpuset/*) for name in cpus mems; do cat $group/../cpuset.$name >$group/cpuset.$name; done; esac
+    echo $$ >$group/cgroup.procs
+  done
   libraries=$BASE/usr/lib/x86_64-linux-gnu
-  LD_LIBRARY_PATH=$libraries:$libraries/systemd exec $BASE/usr/bin/systemd-nspawn --boot --quiet --register=no \\
-    --keep-unit --console=passive --capability=all --resolv-conf=off --link-journal=no \\
-    --bind=/dev/fuse --bind="$SHARED:/mnt" --directory="$0"`;
+  export SYSTEMD_NSPAWN_API_VFS_WRITABLE=network LD_LIBRARY_PATH=$libraries:$libraries/systemd
+  exec $BASE/usr/bin/systemd-nspawn --boot --quiet --register=no --keep-unit --console=passive --capability=all \\
+    --resolv-conf=off --link-journal=no --system-call-filter="add_key keyctl bpf" \\
+    --bind=/dev/fuse --bind="$SHARED:/mnt" --bind="$0/docker:/var/lib/docker" --directory="$0/root"`;
+/** systemd-nspawn gives the machine its own groups of the controllers read-only. The addresses are for documentation. */
+const DOCKER_SETTINGS = `[Service]
+ExecStartPre=find ${CGROUPS} -maxdepth 1 -type d -exec mount -o remount,bind,rw {} \\;
+Environment="DOCKER_OPTS=--default-address-pool base=203.0.113.0/24,size=28"
+`;
 
 /** Resolves with the root of a small Debian system, which is built once for a checkout. */
 export async function debianRoot(): Promise<string> {
@@ -70,19 +87,32 @@ export class Machines {
   /** What a machine writes goes to its own layer on top of the base, which lasts through its reboots. */
   async prepare(host: number): Promise<void> {
     const layers = `lowerdir=${this.#base},upperdir=$0/upper,workdir=$0/work`;
-    const script = `mkdir -p $0/{upper,work,root}; mount -t tmpfs tmpfs /run; mount -t overlay overlay -o ${layers} $0/root
-      echo machine${host} >$0/root/etc/hostname; cp /etc/hosts $0/root/etc; : >$0/root/etc/machine-id`;
-    await start("nsenter", this.hosts.on(host, "bash", "-ec", script, this.#folderOf(host))).succeeded();
+    const script = `mkdir -p $0/{upper,work,root,docker}; mount -t tmpfs tmpfs /run; mount -t overlay overlay -o ${layers} $0/root
+      echo machine${host} >$0/root/etc/hostname; cp /etc/hosts $0/root/etc; : >$0/root/etc/machine-id
+      install -D -m 644 <(echo "$1") $0/root/etc/systemd/system/docker.service.d/nested.conf`;
+    await start(
+      "nsenter",
+      this.hosts.on(host, "bash", "-ec", script, this.#folderOf(host), DOCKER_SETTINGS),
+    ).succeeded();
   }
 
   async boot(host: number): Promise<void> {
     const env = { BASE: this.#base, SHARED: this.shared, GROUPS_TO_JOIN: this.#groupsOf(host).join(" ") };
     // In this way the machine ends with the test, however that ends.
     const bound = ["unshare", "--pid", "--fork", "--kill-child", "--mount-proc"];
-    const root = join(this.#folderOf(host), "root");
     const container = start(
       "nsenter",
-      this.hosts.on(host, "setpriv", "--pdeathsig", "KILL", ...bound, "sh", "-ec", BOOT, root),
+      this.hosts.on(
+        host,
+        "setpriv",
+        "--pdeathsig",
+        "KILL",
+        ...bound,
+        "sh",
+        "-ec",
+        BOOT,
+        this.#folderOf(host),
+      ),
       { env },
     );
     this.#containers.set(host, container);

@@ -1,87 +1,38 @@
 // The units of deploy/ under real systemd, by the commands of the manual.
 import assert from "node:assert/strict";
-import { type TestContext, test } from "node:test";
+import { test } from "node:test";
 import { blocksOf } from "../../support/document-examples.js";
 import { HOSTS } from "../hosts.js";
-import { type Machines, withMachines } from "./machines.js";
+import {
+  APP_UID,
+  applicationOf,
+  ask,
+  guide,
+  INSTALL,
+  otherThan,
+  settle,
+  startAll,
+  stepsOf,
+  Uploads,
+  writing,
+} from "./following.js";
+import { withMachines } from "./machines.js";
 
-const GUIDE = "docs/volume/guide.md";
-const [INSTALL = ""] = blocksOf("docs/install.md", "sh", "## The release archive");
-const TOKEN = "a".repeat(32);
-
-/** It keeps each upload as a file, which it never syncs. With the file `slow`, it takes a while to stop. */
-const applicationOf = (release: number) => `
-const fs = require("fs"), data = "/srv/app/data";
-require("http").createServer(({ method, url }, response) => {
-  if (method === "PUT") fs.writeFileSync(data + "/uploads" + url, url);
-  if (method === "DELETE") fs.rmSync(data + "/uploads" + url);
-  response.end(JSON.stringify({ release: ${release}, uploads: fs.readdirSync(data + "/uploads").sort() }));
-}).listen(3000, "127.0.0.1");
-process.on("SIGTERM", () =>
-  setTimeout(() => (fs.writeFileSync(data + "/stopped", ""), process.exit(0)), fs.existsSync(data + "/slow") ? 8000 : 0));`;
 const unpack = (release: number) =>
-  `mkdir -p /srv/app/releases/${release}; cat >/srv/app/releases/${release}/app.js <<'END'\n${applicationOf(release)}\nEND\n`;
+  `mkdir -p /srv/app/releases/${release}; ${writing(`/srv/app/releases/${release}/app.js`, applicationOf(release))}`;
 /** The unit runs `npm start`, and these machines have no npm. */
 const NPM = `printf '#!/bin/sh\\nexec /opt/synod/lib/node/bin/node current/app.js\\n' | install /dev/stdin /usr/local/bin/npm`;
-
-function guide(heading: string) {
-  return blocksOf(GUIDE, "sh", `## ${heading}`).map((block) =>
-    block
-      .replace("the secret", "s".repeat(32))
-      .replace("the token", TOKEN)
-      .replaceAll("s3://bucket/app/", "/mnt/backups"),
-  );
-}
-
-/** Each step needs those before it, so the first failure ends the test. */
-function stepsOf(t: TestContext) {
-  return async (name: string, work: () => Promise<void>) => {
-    let isDone = false;
-    await t.test(name, async () => {
-      await work();
-      isDone = true;
-    });
-    assert.ok(isDone, `it has got no further than this step: ${name}`);
-  };
-}
-
-async function ask({ hosts }: Machines, host: number, method = "GET", path = "") {
-  const url = `http://${hosts.address(host)}:8080/${path}`;
-  return fetch(url, { method, headers: { connection: "close" }, signal: AbortSignal.timeout(20_000) })
-    .then((response) => response.json() as Promise<{ release: number; uploads: string[] }>)
-    .catch(() => null);
-}
-
-/** Resolves with the owner, once all three are ready. */
-async function settle(machines: Machines) {
-  for (const host of HOSTS)
-    await machines.until(
-      async () => (await machines.attempt(host, "curl -sf http://127.0.0.1:9100/readyz")).status === 0,
-    );
-  return machines.until(async () => {
-    for (const host of HOSTS)
-      if ((await machines.attempt(host, "pgrep -u app -f app.js")).status === 0) return host;
-    return null;
-  });
-}
 
 test("the guide of the volume can be followed from moving in to leaving", { timeout: 900_000 }, (t) =>
   withMachines(INSTALL, async (machines) => {
     const step = stepsOf(t);
-    const uploads = ["old.jpg"];
-    const upload = async (host: number, name: string) => {
-      uploads.push(name);
-      assert.deepEqual(
-        (await machines.until(() => ask(machines, host, "PUT", name))).uploads,
-        uploads.sort(),
-      );
-    };
-    const otherThan = (host: number) => (host % HOSTS.length) + 1;
+    const uploads = new Uploads(machines, ["old.jpg"]);
 
     await step("move it in", async () => {
-      const [importing, configuring, starting] = guide("Move it in");
-      await machines.onAll(`useradd --system --uid 990 app; ${NPM}; ${unpack(1)} ln -s releases/1 /srv/app/current
-        echo "export SYNOD_ADMIN_TOKEN=${TOKEN}" >>.profile`);
+      const [importing, configuring] = guide("Move it in");
+      await machines.onAll(
+        `useradd --system --uid ${APP_UID} app; ${NPM}; ${unpack(1)} ln -s releases/1 /srv/app/current`,
+      );
       await machines.shell(
         1,
         "mkdir -p /srv/app/data/uploads; touch /srv/app/data/uploads/old.jpg; chown -R app /srv/app/data",
@@ -89,33 +40,30 @@ test("the guide of the volume can be followed from moving in to leaving", { time
       await machines.shell(1, importing!);
       await machines.onAll(configuring!);
       await machines.onAll(`cat >>/etc/synod/run.env <<END\n${guide("Back up")[0]}END`);
-      const untilReady =
-        'timeout 120 grep -q "ready to run the command" < <(journalctl -u synod-run -f --no-tail)';
-      const [status] = await machines.onAll(starting!.replace(/^journalctl .*/m, untilReady));
-      assert.match(status!, /machine1/);
-      for (const host of HOSTS) await upload(host, `through-${host}`);
+      assert.match(await startAll(machines), /machine1/);
+      for (const host of HOSTS) await uploads.add(host, `through-${host}`);
     });
 
     await step("the supervisor of the owner is killed, and systemd starts it again", async () => {
       const owner = await settle(machines);
       await machines.shell(owner, "systemctl kill --kill-whom=main --signal=KILL synod-run");
-      await upload(otherThan(owner), "after-kill");
+      await uploads.add(otherThan(owner), "after-kill");
       await settle(machines);
     });
 
     await step("the owner reboots", async () => {
       const owner = await settle(machines);
       await machines.shutDown(owner);
-      await upload(otherThan(owner), "during-reboot");
+      await uploads.add(otherThan(owner), "during-reboot");
       await machines.boot(owner);
-      await upload(owner, "after-reboot");
+      await uploads.add(owner, "after-reboot");
     });
 
     await step("all lose power", async () => {
       await settle(machines);
       await Promise.all(HOSTS.map((host) => machines.cutPower(host)));
       await Promise.all(HOSTS.map((host) => machines.boot(host)));
-      await upload(1, "after-outage");
+      await uploads.add(1, "after-outage");
     });
 
     await step("a new release is deployed", async () => {
@@ -130,7 +78,7 @@ test("the guide of the volume can be followed from moving in to leaving", { time
 
     await step("a deleted file comes back", async () => {
       const owner = await settle(machines);
-      await upload(owner, "photo.jpg");
+      await uploads.add(owner, "photo.jpg");
       const time = new Date(Date.now() + 1000).toISOString();
       await machines.shell(owner, "sleep 2");
       assert.ok(!(await ask(machines, owner, "DELETE", "photo.jpg"))!.uploads.includes("photo.jpg"));
@@ -140,7 +88,7 @@ test("the guide of the volume can be followed from moving in to leaving", { time
         async () => (await machines.attempt(owner, rewinding!.replace(/2027\S+/, time))).status === 0,
       );
       await machines.shell(owner, copying!);
-      assert.deepEqual((await ask(machines, owner))!.uploads, uploads);
+      assert.deepEqual((await ask(machines, owner))!.uploads, uploads.names);
     });
 
     await step("systemd waits for --shutdown-timeout, however short its own limit is", async () => {
@@ -165,7 +113,7 @@ test("the guide of the volume can be followed from moving in to leaving", { time
         owner,
         "systemctl is-enabled synod-run || true; ls /srv/app/data/uploads",
       );
-      assert.deepEqual(files.trimEnd().split("\n"), ["disabled", ...uploads]);
+      assert.deepEqual(files.trimEnd().split("\n"), ["disabled", ...uploads.names]);
     });
   }),
 );
