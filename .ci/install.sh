@@ -160,9 +160,12 @@ need_volume_programs() {
   unless_found cargo cargo
   unless_found debootstrap debootstrap
   unless_found git git
+  unless_found mariadbd mariadb-server
+  unless_found nats-server nats-server
   unless_found nginx nginx-light
   unless_found rabbitmq-server rabbitmq-server
   unless_found redis-server redis-server
+  unless_found_conda mongod mongodb=8.3.7
   /usr/bin/python3 -c 'import pika' 2>/dev/null || from_debian python3-pika
 }
 

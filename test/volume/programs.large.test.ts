@@ -4,25 +4,11 @@ import { createHash } from "node:crypto";
 import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
-import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
+import { attempt, numbersIn, outputOf } from "./clients.js";
 import { Port } from "./hosts.js";
 import { fromNpm } from "./installing.js";
 import { survivesItsOwners } from "./survival.js";
-
-/** Resolves with the output, or with null if the program fails or hangs. */
-async function attempt(...words: string[]): Promise<string | null> {
-  const { status, stdout } = await run("timeout", ["5", ...words]);
-  return status === 0 ? stdout : null;
-}
-
-async function outputOf(program: string, ...args: string[]): Promise<string> {
-  const { status, stdout, stderr } = await run(program, args);
-  assert.equal(status, 0, stderr);
-  return stdout;
-}
-
-const numbersIn = (text: string): number[] => (text.match(/\d+$/gm) ?? []).map(Number);
 
 test("Redis", () => {
   const flags = (address: string) => [
