@@ -60,6 +60,11 @@ const OLD_COMPOSE_FILE = `services:
     ports: ["3000:3000"]
 volumes:
   data:`;
+const OVERRIDE_FILE = `services:
+  web:
+    volumes: ["/mnt/heartbeats:/heartbeats", "/etc/localtime:/etc/localtime:ro", "/var/run/docker.sock:/engine"]
+    tmpfs: ["/tmp"]
+    labels: ["synod.unreplicated=/cache,/heartbeats"]`;
 
 test("an existing Compose file moves in, and runs one container at a time", { timeout: 1_200_000 }, (t) =>
   withMachines(INSTALL, async (machines) => {
@@ -102,13 +107,14 @@ test("an existing Compose file moves in, and runs one container at a time", { ti
       await machines.shell(
         1,
         `mkdir /srv/app; cd /srv/app; ${writing("compose.yaml", OLD_COMPOSE_FILE)}
-        ${writing("compose.override.yaml", 'services: { web: { volumes: ["/mnt/heartbeats:/heartbeats"] } }')}
+        ${writing("compose.override.yaml", OVERRIDE_FILE)}
         docker compose up --detach
         curl -sf --retry 60 --retry-delay 1 --retry-all-errors -X PUT http://127.0.0.1:3000/old.jpg
         ${writing("compose.yaml", composeFile)}`,
       );
       await machines.shell(1, importing!);
-      await machines.onAll(configuring!);
+      // Debian 12 has no Buildx.
+      await machines.onAll(`${configuring}\necho DOCKER_BUILDKIT=0 >>/etc/synod/run.env`);
       await startAll(machines);
       for (const host of HOSTS) await uploads.add(host, `through-${host}`);
     });
@@ -158,24 +164,39 @@ test("an existing Compose file moves in, and runs one container at a time", { ti
     });
 
     await step("a file that would lose data is refused before a container starts", async () => {
-      const careless = composeFile.replace('"no"', "always").replace(/ +volumes:.*\n/, "");
       const before = turns().length;
-      const owner = await whileStopped(writing("compose.yaml", careless));
-      await machines.until(async () => {
-        const journal = await machines.journal(owner);
-        return (
-          /web has "restart: always"/.test(journal) && /web keeps \/data in a Docker volume/.test(journal)
-        );
-      });
+      const refusals = async (change: string, ...reasons: RegExp[]) => {
+        const owner = await whileStopped(change);
+        await machines.until(async () => {
+          const journal = await machines.journal(owner);
+          return reasons.every((reason) => reason.test(journal));
+        });
+      };
+      const careless = composeFile
+        .replace('"no"', "always")
+        .replace('"./data:/data"', '"../outside:/outside", "./link:/linked"');
+      await refusals(
+        `ln -s /var/tmp link; ${writing("compose.yaml", careless)}`,
+        /web has "restart: always"/,
+        /web keeps \/data in \/var\/lib\/docker\/volumes/,
+        /web keeps \/outside in \/srv\/outside,/,
+        /web keeps \/linked in /,
+      );
+      await refusals(
+        `mkdir below; echo COMPOSE_FILE=below/compose.yaml >.env; ${writing("below/compose.yaml", composeFile)}`,
+        /web is defined in \/srv\/app\/below/,
+      );
       assert.equal(turns().length, before);
     });
 
-    await step("a new release is deployed, under another name of the project", async () => {
+    await step("new releases are built and deployed, under another name of the project", async () => {
       await machines.onAll(imageOf(2));
-      await whileStopped(
-        writing("compose.yaml", `name: other\n${composeFile.replace("app:1.0", "app:2.0")}`),
-      );
-      assert.equal((await machines.until(() => ask(machines, 3))).release, 2);
+      const built = `name: other\n${composeFile.replace("image: app:1.0", "build: image")}`;
+      for (const release of [1, 2]) {
+        await whileStopped(`rm -f .env; mkdir -p image; echo FROM app:${release}.0 >image/Dockerfile
+          ${writing("compose.yaml", built)}`);
+        assert.equal((await machines.until(() => ask(machines, 3))).release, release);
+      }
       const owner = await settle(machines);
       await machines.shell(owner, "systemctl kill --kill-whom=main --signal=KILL synod-run");
       await uploads.add(otherThan(owner), "after-deploy");
