@@ -61,7 +61,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
     name: "frames unchecked",
     what: "the checksums of frames are not compared with what is in them",
     file: "src/library/replica/snapshots/format.ts",
-    find: "if (crc32(bytes, this.frames, 4, length) !== crc)\n            return null;",
+    find: "if (!isIntactFrame(frame.raw, this.frames))\n            return null;",
     replace: "",
     shownBy: "snapshots/4",
   },
