@@ -171,6 +171,7 @@ test("an existing Compose file moves in, and runs one container at a time", { ti
           const journal = await machines.journal(owner);
           return reasons.every((reason) => reason.test(journal));
         });
+        return owner;
       };
       const careless = composeFile
         .replace('"no"', "always")
@@ -182,10 +183,11 @@ test("an existing Compose file moves in, and runs one container at a time", { ti
         /web keeps \/outside in \/srv\/outside,/,
         /web keeps \/linked in /,
       );
-      await refusals(
+      const owner = await refusals(
         `mkdir below; echo COMPOSE_FILE=below/compose.yaml >.env; ${writing("below/compose.yaml", composeFile)}`,
         /web is defined in \/srv\/app\/below/,
       );
+      await machines.until(async () => (await machines.shell(owner, "docker ps --all --quiet")) === "");
       assert.equal(turns().length, before);
     });
 

@@ -33,7 +33,7 @@ const BOOT = `
   exec $BASE/usr/bin/systemd-nspawn --boot --quiet --register=no --keep-unit --console=passive --capability=all \\
     --resolv-conf=off --link-journal=no --system-call-filter="add_key keyctl bpf" \\
     --bind=/dev/fuse --bind="$SHARED:/mnt" --bind="$0/docker:/var/lib/docker" --directory="$0/root"`;
-/** systemd-nspawn gives the machine its own groups of the controllers read-only. The addresses are for documentation. */
+/** systemd-nspawn gives the machine its groups of the controllers read-only. The addresses are for documentation. */
 const DOCKER_SETTINGS = `[Service]
 ExecStartPre=find ${CGROUPS} -maxdepth 1 -type d -exec mount -o remount,bind,rw {} \\;
 Environment="DOCKER_OPTS=--default-address-pool base=203.0.113.0/24,size=28"
