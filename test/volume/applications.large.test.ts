@@ -1,5 +1,5 @@
-// Runs applications of docs/volume/applications.md, with the settings that it names, while their owner is killed, paused
-// and partitioned. It also follows that page's way to test an application.
+// Runs applications of docs/volume/applications.md, with the settings that it names, while their owner is killed,
+// paused and partitioned. It also follows that page's way to test an application.
 import assert from "node:assert/strict";
 import { symlinkSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -5,8 +5,8 @@ import { restoreCommand, salvageCommand } from "../recovery/commands.js";
 import { STANDARD_DATA_DIR } from "../run/settings.js";
 
 const HELP = `
-Stop the program first, and import on one machine only. The directory is only read. Owners, modes, times and links are
-kept; devices, ACLs and extended attributes are not, and a warning names them. To get files out again, use
+Stop the program first, and import on one machine only. The directory is only read. Users, groups, modes, times and
+links are kept; devices, ACLs and extended attributes are not, and a warning names them. To get files out again, use
 synod snapshot extract on a backup.
 See docs/volume/guide.md in the Synod package.`;
 
