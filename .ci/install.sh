@@ -89,6 +89,10 @@ need_compose() {
   unless_found_conda docker-compose docker-compose=5.5.1
 }
 
+need_debootstrap() {
+  unless_found debootstrap debootstrap
+}
+
 # For the tests of the release archive and of deploy/.
 need_deploy() {
   need_compose
@@ -158,7 +162,6 @@ need_venv() {
 need_volume_programs() {
   need_postgresql
   unless_found cargo cargo
-  unless_found debootstrap debootstrap
   unless_found git git
   unless_found mariadbd mariadb-server
   unless_found nats-server nats-server

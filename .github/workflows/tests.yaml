@@ -18,7 +18,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [core, protocol, library, server, programs, database, objects, volume]
+        part: [core, protocol, library, server, programs, database, objects, volume, deployed]
     runs-on: ubuntu-latest
     timeout-minutes: 60
     # .ci/run expects Debian and root. The tests of deploy/ create namespaces.

@@ -76,6 +76,7 @@ test("no search with real time is starved in the background", () => {
 test("every program of tests runs in CI", () => {
   const { scripts } = JSON.parse(readText("package.json"));
   const sources = readSources(/(?<!\.test)\.ts$/, ["test"]);
+  const tests = readSources(/\.test\.ts$/, ["test"]);
   // These are tools, and `test:etcd` starts the Go client.
   const others = ["test/check/main.ts", "test/ci/main.ts", "test/go/client/main.ts"];
   const programs = sources
@@ -90,8 +91,12 @@ test("every program of tests runs in CI", () => {
     const isStartedByNeighbour = sources.some(
       (other) => posix.dirname(other.path) === dir && new RegExp(`"(\\./)?${name}\\.js"`).test(other.text),
     );
+    const isImportedByTest = tests.some(
+      (other) => posix.dirname(other.path) === dir && other.text.includes(`\nimport "./${name}.js";`),
+    );
     return (
       isStartedByNeighbour ||
+      isImportedByTest ||
       STEPS.some((step) => {
         const words = step.split(" ");
         const script = words.map((word) => scripts[word] ?? "").join(" ");

@@ -7,6 +7,7 @@ export type Need =
   | "addons"
   | "chromium"
   | "compose"
+  | "debootstrap"
   | "deploy"
   | "etcd_programs"
   | "fuse"
@@ -180,10 +181,16 @@ export const SHIFTS = {
     searches: ["shards", "objects", "shard-trials", "packs"],
   },
   volume: {
-    needs: ["fuse", "volume_programs", "compose"],
+    needs: ["fuse", "volume_programs"],
     commands: [],
     tests: ["test/volume/"],
     searches: ["volume"],
+  },
+  deployed: {
+    needs: ["fuse", "compose", "debootstrap"],
+    commands: [],
+    tests: ["test/volume/deployed/"],
+    searches: [],
   },
 } satisfies Record<string, Part>;
 

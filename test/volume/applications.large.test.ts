@@ -1,9 +1,11 @@
 // Runs applications of docs/volume/applications.md, with the settings that it names, while their owner is killed,
 // paused and partitioned. It also follows that page's way to test an application.
 import assert from "node:assert/strict";
+import { subscribe } from "node:diagnostics_channel";
 import { symlinkSync } from "node:fs";
+import type { Socket } from "node:net";
 import { dirname, join } from "node:path";
-import { type TestContext, test } from "node:test";
+import { after, type TestContext, test } from "node:test";
 import { PROGRAM } from "../support/checkout.js";
 import { blocksOf } from "../support/document-examples.js";
 import { freePorts } from "../support/free-port.js";
@@ -17,6 +19,13 @@ import { survivesItsOwners } from "./survival.js";
 
 const WRITE_TIMEOUT_MS = 5000;
 const READ_TIMEOUT_MS = 60_000;
+
+// The client of NATS leaves its socket open if the server's greeting is late, which would keep this process alive.
+const sockets: Socket[] = [];
+subscribe("net.client.socket", (message) => sockets.push((message as { socket: Socket }).socket));
+after(() => {
+  for (const socket of sockets) socket.destroy();
+});
 
 test("MariaDB as its own user, writing its log at each commit without a sync", () => {
   const small = "--innodb-buffer-pool-size=16M --innodb-log-file-size=4M --innodb-log-buffer-size=2M";
