@@ -11,6 +11,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
+import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Random } from "../../src/base/random.js";
@@ -82,6 +83,28 @@ open("photo", "w").close(); os.chmod("photo", 0o644); os.setxattr("photo", "user
   assert.match(said, /have lost permissions on \.\/denied, \.\/granted\n/);
   await succeeds("snapshot", "extract", volume.dataDir, out);
   assert.equal(await shell(out, "stat -c '%n %a' *"), "denied 600\ngranted 600\nphoto 644\n");
+});
+
+test("an import refuses files that a program still has open for writing, but not those that it reads", async () => {
+  const volume = new LoneVolume();
+  const source = join(volume.folder, "source");
+  mkdirSync(source);
+  const importing = ["volume", "import", source, "--data-dir", volume.dataDir];
+  const writing = await open(join(source, "app.db"), "w");
+  const { status, stderr } = await synod(importing);
+  assert.notEqual(status, 0);
+  assert.match(stderr, new RegExp(`process ${process.pid} .* has .*/source/app.db open for writing`));
+  assert.deepEqual(readdirSync(volume.folder), ["source"]);
+  await writing.close();
+
+  const harmless = await Promise.all([
+    open(join(source, "app.db"), "r"),
+    open(`${source}.log`, "w"),
+    open(join(source, "unlinked"), "w"),
+  ]);
+  await rm(join(source, "unlinked"));
+  await succeeds(...importing);
+  for (const file of harmless) await file.close();
 });
 
 test("extract writes one path of a backup, even if another part of that is damaged", async () => {

@@ -186,7 +186,10 @@ test("with --user, the command has no privileges, secrets or descriptors of the 
     ls -l /proc/$$/fd | grep -e fuse -e /data/ -e " 3 -> " | wc -l; grep -o " $0 .*nosuid,nodev" /proc/mounts | wc -l`;
   const output = await volume.shell(script, ["--user", "nobody"], { env });
   const denied = await volume.shell("touch own; ! touch file 2>&1", ["--user", "12:34"]).catch(String);
-  assert.match(denied, /cannot create files there.*cannot touch 'own': Permission denied/s);
+  assert.match(
+    denied,
+    /cannot create files there as user 12: give that user the same id.*cannot touch 'own': Permission denied/s,
+  );
   assert.equal(output, `${`${NOBODY}\n`.repeat(4)}OWN=kept\n0\n1\n`);
 });
 

@@ -30,6 +30,7 @@ import { markedAsImporting, refuseUnfinishedImport } from "../run/import-mark.js
 import { moveAside } from "../run/system/places.js";
 import { hasData } from "../stored/data-dir-failure.js";
 import { extendedAttributesWith } from "./extended-attributes.js";
+import { writerIn } from "./open-files.js";
 import { printCopied } from "./print-copied.js";
 
 const IMPORT_FOLDER = "import-work";
@@ -54,6 +55,13 @@ export async function importVolume(directory: string, dataDir: string): Promise<
   if (join(existingPlaceOf(dataDir), "/").startsWith(join(source, "/")))
     throw new CommandFailed(
       `${dataDir} is inside ${directory}, which is only to be read: choose another --data-dir`,
+    );
+  const writer = writerIn(source);
+  if (writer !== null)
+    throw new CommandFailed(
+      printableLine(
+        `process ${writer.pid} (${writer.name}) has ${writer.path} open for writing, and the volume would lack its later changes: stop it first`,
+      ),
     );
   await makeDirectory(dataDir);
   const before = readdirSync(dataDir);

@@ -103,8 +103,12 @@ test("the guide of the volume can be followed from moving in to leaving", { time
     });
 
     await step("leave", async () => {
-      const [disabling, extracting] = guide("Leave Synod");
+      const [stopping, disabling, extracting] = guide("Leave Synod");
       const owner = await settle(machines);
+      await machines.shell(otherThan(owner), stopping!);
+      await machines.shell(owner, disabling!);
+      // The others still have a majority, but must confirm nothing more.
+      assert.equal(await ask(machines, otherThan(owner), "PUT", "too-late"), null);
       await machines.onAll(disabling!);
       await machines.shell(owner, extracting!);
       await machines.shutDown(owner);
