@@ -1,6 +1,6 @@
 // The files of a real mount, and their way into and out of a volume.
 import assert from "node:assert/strict";
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { ROOT, readText } from "../support/checkout.js";
@@ -109,7 +109,12 @@ test("an import that fails leaves nothing, and one that was cut short is refused
   writeFileSync(join(source, "file"), "text");
   const args = ["volume", "import", source, "--data-dir"];
   assert.match((await synod([...args, join(source, "data")])).stderr, /is inside/);
-  const writer = setInterval(() => writeFileSync(join(source, "file"), String(Math.random())), 1);
+  // It has no file of the tree open, for which the import would not even begin.
+  const next = join(scratchFolder(), "next");
+  const writer = setInterval(() => {
+    writeFileSync(next, String(Math.random()));
+    renameSync(next, join(source, "file"));
+  }, 1);
   const busy = await synod([...args, volume.dataDir]).finally(() => clearInterval(writer));
   assert.match(busy.stderr, /has changed during the import/);
   assert.deepEqual(readdirSync(volume.dataDir), []);

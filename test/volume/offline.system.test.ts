@@ -15,6 +15,7 @@ import { open, rm } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
 import { Random } from "../../src/base/random.js";
+import { PROGRAM } from "../support/checkout.js";
 import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { SEED } from "../support/seeded.js";
@@ -103,7 +104,11 @@ test("an import refuses files that a program still has open for writing, but not
     open(join(source, "unlinked"), "w"),
   ]);
   await rm(join(source, "unlinked"));
-  await succeeds(...importing);
+  // The shell has a pipe of the tree open, and the import's log. `true` keeps it from replacing itself.
+  await shell(
+    source,
+    `mkfifo pipe; exec 3<>pipe >log; "${process.execPath}" "${PROGRAM}" ${importing.join(" ")}; true`,
+  );
   for (const file of harmless) await file.close();
 });
 

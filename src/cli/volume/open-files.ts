@@ -1,6 +1,15 @@
 // Finds a program that is still running on the files that are to be imported. Their copy could be torn, and would lack
 // all that the program confirms afterwards.
-import { constants, lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
+import {
+  constants,
+  fstatSync,
+  lstatSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  type Stats,
+  statSync,
+} from "node:fs";
 import { join } from "node:path";
 import { codeOf } from "../../base/thrown.js";
 
@@ -35,11 +44,17 @@ function writerThrough(pid: number, descriptor: string, directory: string): Writ
   // The path comes first, since a file elsewhere may be on a mount that hangs.
   const path = readlinkSync(link);
   if (!path.startsWith(join(directory, "/"))) return null;
-  // In a container, the same path can lead to another file.
   const open = statSync(link);
-  const ours = statSync(path);
-  if (open.dev !== ours.dev || open.ino !== ours.ino) return null;
+  // In a container, the same path can lead to another file.
+  if (!open.isFile() || !isSameFile(open, statSync(path))) return null;
+  // A parent such as `sudo` also has the log of this very command open.
+  if (isSameFile(open, fstatSync(process.stdout.fd)) || isSameFile(open, fstatSync(process.stderr.fd)))
+    return null;
   return { pid, path, name: readFileSync(`/proc/${pid}/comm`, "utf8").trimEnd() };
+}
+
+function isSameFile(a: Stats, b: Stats): boolean {
+  return a.dev === b.dev && a.ino === b.ino;
 }
 
 function orNullIfUnseen<T>(look: () => T): T | null {
