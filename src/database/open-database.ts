@@ -87,7 +87,7 @@ export function openServedDatabase(options: DatabaseOptions): ServedDatabase {
 /** For `synod run`, whose synchronous reads need the replica in another thread. */
 export function openSupervisedDatabase(
   options: DatabaseOptions,
-  checksumModule?: Setup["checksumModule"],
+  checksumModule?: string,
 ): ReplicatedDatabase & SupervisorCalls {
   const split = splitOptions(withAbsolutePaths(options, IN_MEMORY));
   const { database, replica } = start(split, (setup) => startInThread({ ...setup, checksumModule }));
