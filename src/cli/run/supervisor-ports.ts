@@ -61,7 +61,8 @@ export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
       const root = await files.contents.attributes(ROOT);
       if (launch.user && !canWrite(root, only(launch.user)))
         warn(
-          `${plan.volume} belongs to user ${root.uid}, so the command cannot create files there as user ${launch.user.uid}: give that user the same id on every machine. If it has, run chown -R in the mounted volume`,
+          `${plan.volume} belongs to user ${root.uid}, so the command cannot create files there as user ${launch.user.uid}: ` +
+            "give that user the same id on every machine. If it has, run chown -R in the mounted volume",
         );
       const name = plan.hostname ?? recorded.hostname;
       if (name === null)

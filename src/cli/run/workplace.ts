@@ -251,7 +251,10 @@ export class KeptWorkplace implements Workplace {
   async #findOtherListener(): Promise<string | null> {
     for (const { target } of this.#options.forwards) {
       if (!(await isListening(target))) continue;
-      return `another process listens at ${hostPortText(target)}, where --forward expects the command: stop it, as it may be an earlier copy of the program. What that has stored since an import is not in the volume`;
+      return (
+        `another process listens at ${hostPortText(target)}, where --forward expects the command: ` +
+        "stop it, as it may be an earlier copy of the program. Its writes since an import are not in the volume"
+      );
     }
     return null;
   }
