@@ -12,16 +12,22 @@ import { VOLUME_SIZES } from "../../src/volume/files/sizes.js";
 import type { Connection } from "../../src/volume/store/connection.js";
 import { connectionTo } from "../../src/volume/store/database-connection.js";
 import { amendTenure, readTenureAgain } from "../../src/volume/store/tenure.js";
-import { recordSurroundings } from "../../src/volume/store/upgrade.js";
+import { readSurroundings, recordSurroundings } from "../../src/volume/store/upgrade.js";
 import { ROOT } from "../support/checkout.js";
 import { startSynod } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { until } from "../support/until.js";
 import { LoneVolume } from "../volume/lone.js";
-import { packDirectory } from "./packed-directory.js";
-import { ATTRIBUTES, CONTENTS, linesOf, type RecordedVolume } from "./released-volume.js";
+import { assertOmitsFreePages } from "./free-pages.js";
+import { packDirectory, unpackDirectory } from "./packed-directory.js";
+import { released } from "./released-members.js";
+import { ATTRIBUTES, BIRTHS_AND_BLOCKS, CONTENTS, linesOf, type RecordedVolume } from "./released-volume.js";
 
+const HOSTNAME = "first-owner";
+
+/** The deleted file leaves free pages in the database. */
 const IN_THE_SNAPSHOT = `
+  yes deleted | head -c 1M >deleted; sync deleted
   mkdir -p a/b/c empty-directory many names special shared moved
   touch empty; echo small >a/small; echo deep >a/b/c/deep; echo inside >moved/inside
   seq 4000 >chunks; seq 4000 | head -c 4096 >one-chunk; seq 4000 >truncated; seq 4000 >overwritten
@@ -38,7 +44,8 @@ const IN_THE_SNAPSHOT = `
   python3 -c 'import socket; socket.socket(socket.AF_UNIX).bind("special/socket")'
   chown 12:34 linked; chown -h 56:78 relative; chown 4000000000:4000000001 empty; chown :90 shared
   chmod 4711 chunks; chmod 0 empty; chmod 2770 shared; chmod 1777 empty-directory; chmod 750 .
-  touch -m -d '1960-01-02 03:04:05.123456789 UTC' linked; touch -a -d '2200-01-02 03:04:05.987654321 UTC' linked`;
+  touch -m -d '1960-01-02 03:04:05.123456789 UTC' linked; touch -a -d '2200-01-02 03:04:05.987654321 UTC' linked
+  truncate -s 0 deleted; rm deleted`;
 
 /** It ends with a file that is open without a name, and has deleted the one with the highest inode number. */
 const IN_THE_LOG = `
@@ -54,7 +61,7 @@ const IN_THE_LOG = `
 export async function recordVolume(recorded: string): Promise<void> {
   const folder = scratchFolder();
   const volume = new LoneVolume();
-  await volume.shell(IN_THE_SNAPSHOT);
+  await volume.shell(IN_THE_SNAPSHOT, ["--hostname", HOSTNAME]);
   await leaveSnapshot(volume.dataDir);
   const killed = volume.start(IN_THE_LOG);
   const halfSwept = Number((await killed.line("synced ")).split(" ")[1]);
@@ -66,22 +73,56 @@ export async function recordVolume(recorded: string): Promise<void> {
   await interruptTruncation(connection, halfSwept);
   const leftovers = "SELECT sum(links = 0), count(stale_from) FROM volume_inodes";
   assert.deepEqual(await connection.read(leftovers), [[1n, 1n]]);
+  await assertUsesEveryColumn(connection);
+  const surroundings = await readSurroundings(connection);
+  assert.equal(surroundings.hostname, HOSTNAME);
   const [head] = await connection.read("SELECT epoch, last_inode FROM volume_head");
   cpSync(volume.dataDir, join(folder, "running"), { recursive: true });
   await writeFile(join(folder, "backup"), (await database.snapshot()).pieces);
   await database.close();
+  assertOmitsFreePages(join(folder, "backup"));
 
-  const [attributes, contents] = (await volume.shell(`${ATTRIBUTES}; echo; ${CONTENTS}`)).split("\n\n");
+  const described = await volume.shell(`${ATTRIBUTES}; echo; ${CONTENTS}; echo; ${BIRTHS_AND_BLOCKS}`);
+  const [attributes, contents, birthsAndBlocks] = described.split("\n\n");
   cpSync(volume.dataDir, join(folder, "stopped"), { recursive: true });
   await interruptImport(join(folder, "importing"));
+  const upgraded = await upgradeFirstFormat(join(folder, "upgraded"));
   packDirectory(folder, recorded);
   const expected: RecordedVolume = {
     epoch: Number(head![0]),
     lastInode: Number(head![1]),
     attributes: linesOf(attributes!),
     contents: linesOf(contents!),
+    birthsAndBlocks: linesOf(birthsAndBlocks!),
+    surroundings,
+    upgraded,
   };
   writeFileSync(`${recorded}.json`, `${JSON.stringify(expected, null, 1)}\n`);
+}
+
+/** Only a supervisor with others beside it names a successor. */
+async function assertUsesEveryColumn(connection: Connection): Promise<void> {
+  const columns = await connection.read(
+    "SELECT t.name, c.name FROM sqlite_schema t, pragma_table_info(t.name) c WHERE t.type = 'table'",
+  );
+  for (const [table, column] of columns) {
+    if (column === "successor") continue;
+    const used = await connection.read(`SELECT 1 FROM ${table} WHERE ${column} IS NOT NULL LIMIT 1`);
+    assert.equal(used.length, 1, `the recording does not use the column ${column} of ${table}`);
+  }
+}
+
+/**
+ * Upgrades the volume of 0.8.0, whose untouched rows keep null in the added columns, and copies it to `dataDir`.
+ * Resolves with the description of its files.
+ */
+async function upgradeFirstFormat(dataDir: string): Promise<string[]> {
+  const volume = new LoneVolume();
+  unpackDirectory(join(released("0.8.0"), "volume/stopped"), volume.dataDir);
+  await volume.shell("echo new >born-later; echo more >>a/small; echo emptied >overwritten");
+  const description = await volume.shell(`${ATTRIBUTES}; ${CONTENTS}; ${BIRTHS_AND_BLOCKS}`);
+  cpSync(volume.dataDir, dataDir, { recursive: true });
+  return linesOf(description);
 }
 
 /** A database writes one only when it is asked for it. */
@@ -119,7 +160,7 @@ async function interruptTruncation(connection: Connection, inode: number): Promi
 }
 
 async function interruptImport(dataDir: string): Promise<void> {
-  const importing = startSynod(["volume", "import", join(ROOT, "src"), "--data-dir", dataDir]);
+  const importing = startSynod(["volume", "import", join(ROOT, "src/base"), "--data-dir", dataDir]);
   await until(() => existsSync(dataDir) && readdirSync(dataDir).includes("identity"), undefined, {
     everyMs: 1,
   });

@@ -28,6 +28,7 @@ import { addUser, enableAuth, ROOT } from "../support/gateway-calls.js";
 import { startSynod } from "../support/process.js";
 import { type Launch, RealCluster } from "../support/real-cluster.js";
 import { until } from "../support/until.js";
+import { assertOmitsFreePages } from "./free-pages.js";
 import { packDirectory, unpackDirectory } from "./packed-directory.js";
 import { recordVolume } from "./record-volume.js";
 import { openDatabase } from "./released-database.js";
@@ -444,7 +445,7 @@ async function recordDatabase(scratch: string): Promise<void> {
   packDirectory(dataDir, join(RELEASED, "database"));
 }
 
-/** `openDatabase`, with a transaction in pieces and vectors: running, stopped, its backup and its log archive. */
+/** `openDatabase`, with pieces, vectors and free pages: running, stopped, its backup and its log archive. */
 async function recordPages(scratch: string): Promise<void> {
   const folder = join(scratch, "pages");
   const dataDir = join(folder, "data");
@@ -464,6 +465,7 @@ async function recordPages(scratch: string): Promise<void> {
     CREATE TABLE places (id INTEGER PRIMARY KEY, at F32_BLOB(2) CHECK (vector_distance_l2(at, '[0, 0]') < 100));
     CREATE INDEX nearest ON places (vector_distance_l2(at, '[0, 0]'));
     INSERT INTO places (at) VALUES (vector32('[3, 4]')), (vector32('[0.5, -1]'))`);
+  await client.script("CREATE TABLE dropped AS SELECT printf('%.*c', 200000, 'y'); DROP TABLE dropped");
   await client.execute("CREATE TABLE farewell (word)");
   await client.execute("INSERT INTO farewell VALUES ('bye')");
   cpSync(dataDir, join(folder, "running"), { recursive: true });
@@ -473,6 +475,7 @@ async function recordPages(scratch: string): Promise<void> {
     { everyMs: 1000 },
   );
   await writeFile(join(folder, "backup"), (await database.snapshot()).pieces);
+  assertOmitsFreePages(join(folder, "backup"));
   save("pages", { outcomes: [], state: await content() });
   await database.close();
   packDirectory(folder, join(RELEASED, "pages"));

@@ -47,7 +47,7 @@ test("the calls that 0.4.0 has logged are not saved offline without the program"
   await assert.rejects(saveStopped(join(folder, "backup"), saving), ProgramNeeded);
 });
 
-for (const version of ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
+for (const version of ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]) {
   for (const [name, shards] of Object.entries(WALLET_CLUSTERS)) {
     for (const source of ["databases", "logs", "backup", "directories, saved offline"]) {
       test(`objects of ${version} in ${shards} shards keep all that they had: from the ${source}`, async (t) => {
@@ -82,7 +82,7 @@ for (const version of ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
   }
 }
 
-for (const version of ["0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
+for (const version of ["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]) {
   for (const [name, shards] of Object.entries(MAIL_CLUSTERS)) {
     for (const source of ["databases", "logs", "backup"]) {
       test(`packed objects of ${version} in ${shards} shards get their waiting messages: from the ${source}`, async (t) => {
@@ -104,7 +104,7 @@ for (const version of ["0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
   }
 }
 
-for (const version of ["0.7.0", "0.8.0"]) {
+for (const version of ["0.7.0", "0.8.0", "0.9.0"]) {
   for (const source of ["database", "log", "backup"]) {
     test(`objects of ${version} keep a final refusal, and retry an alarm that timed out: from the ${source}`, async (t) => {
       const dataDir = scratchFolder();

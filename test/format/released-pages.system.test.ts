@@ -28,7 +28,7 @@ const SOURCES = {
   },
 };
 
-for (const version of ["0.6.0", "0.7.0", "0.8.0"]) {
+for (const version of ["0.6.0", "0.7.0", "0.8.0", "0.9.0"]) {
   for (const [source, optionsFor] of Object.entries(SOURCES)) {
     test(`openDatabase of ${version} keeps its schema and rows: from the ${source}`, async (t) => {
       const folder = scratchFolder();
@@ -43,6 +43,8 @@ for (const version of ["0.6.0", "0.7.0", "0.8.0"]) {
         const nearest = "SELECT vector_extract(at) FROM places ORDER BY vector_distance_l2(at, '[0, 0]')";
         assert.deepEqual(await client.rows(nearest), [["[0.5,-1]"], ["[3,4]"]]);
       }
+      // This row takes the free pages, which a backup leaves out from 0.9.0 on.
+      await client.execute("INSERT INTO files VALUES (zeroblob(300000))");
       assert.deepEqual(await client.rows("PRAGMA integrity_check"), [["ok"]]);
     });
   }

@@ -11,7 +11,7 @@ import { type Expected, released } from "./released-members.js";
 import { openNotes } from "./released-notes.js";
 import { openShop } from "./released-shop.js";
 
-for (const version of ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
+for (const version of ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]) {
   for (const source of ["database", "log", "backup"]) {
     test(`an SQLite machine of ${version} keeps its rows, times and random numbers: from the ${source}`, async (t) => {
       const dataDir = join(scratchFolder(), "shop");
@@ -27,7 +27,7 @@ for (const version of ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
   }
 }
 
-for (const version of ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
+for (const version of ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]) {
   for (const source of ["database", "log", "backup"]) {
     test(`a Drizzle machine of ${version} keeps its rows, times and random numbers: from the ${source}`, async (t) => {
       const dataDir = join(scratchFolder(), "notes");
@@ -43,7 +43,7 @@ for (const version of ["0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
   }
 }
 
-for (const version of ["0.5.0", "0.6.0", "0.7.0", "0.8.0"]) {
+for (const version of ["0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"]) {
   for (const source of ["database", "log", "backup"]) {
     test(`createDatabase of ${version} keeps its schema, rows, times and random numbers: from the ${source}`, async (t) => {
       const dataDir = join(scratchFolder(), "database");

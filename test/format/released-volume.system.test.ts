@@ -5,13 +5,15 @@ import { cpSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
 import { openDatabase } from "../../src/database/index.js";
+import type { Connection } from "../../src/volume/store/connection.js";
 import { connectionTo } from "../../src/volume/store/database-connection.js";
+import { readSurroundings } from "../../src/volume/store/upgrade.js";
 import { run } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
 import { LoneVolume, synod } from "../volume/lone.js";
 import { unpackDirectory } from "./packed-directory.js";
 import { released } from "./released-members.js";
-import { ATTRIBUTES, CONTENTS, linesOf, type RecordedVolume } from "./released-volume.js";
+import { ATTRIBUTES, BIRTHS_AND_BLOCKS, CONTENTS, linesOf, type RecordedVolume } from "./released-volume.js";
 
 const STOPPED = "directory of a supervisor that was stopped";
 
@@ -40,19 +42,21 @@ const CHANGED = `
   tail -c +5001 half-swept | tr -d '\\0'; echo
   ls -U many | sed -n 1p; stat -c %i many/new`;
 
-async function leftoversIn(dataDir: string): Promise<unknown> {
+async function readIn<T>(dataDir: string, read: (connection: Connection) => Promise<T>): Promise<T> {
   const database = openDatabase({ dataDir });
   try {
     await database.ready();
-    return await connectionTo(database).read(
-      "SELECT id FROM volume_inodes WHERE links = 0 OR stale_from IS NOT NULL",
-    );
+    return await read(connectionTo(database));
   } finally {
     await database.close();
   }
 }
 
-for (const version of ["0.8.0"]) {
+function readLeftovers(connection: Connection): Promise<unknown> {
+  return connection.read("SELECT id FROM volume_inodes WHERE links = 0 OR stale_from IS NOT NULL");
+}
+
+for (const version of ["0.8.0", "0.9.0"]) {
   const recorded = join(released(version), "volume");
   const expected = JSON.parse(readFileSync(`${recorded}.json`, "utf8")) as RecordedVolume;
   const unpacked = (): string => {
@@ -76,7 +80,26 @@ for (const version of ["0.8.0"]) {
 
       const changed = `new\nlinked\nmore\nsmall\nmore\ninside\nx\nnew\n${expected.lastInode + 1}\n`;
       assert.equal(await volume.shell(CHANGED), changed);
-      assert.deepEqual(await leftoversIn(volume.dataDir), []);
+      assert.deepEqual(await readIn(volume.dataDir, readLeftovers), []);
+    });
+
+    if (version === "0.8.0") continue;
+    test(`a volume of ${version} keeps its host name, path, stop, creation times and blocks: from the ${source}`, async () => {
+      const volume = new LoneVolume();
+      await prepare(unpacked(), volume.dataDir);
+      assert.deepEqual(await readIn(volume.dataDir, readSurroundings), expected.surroundings);
+      const [hostname, ...lines] = linesOf(await volume.shell(`uname -n; ${BIRTHS_AND_BLOCKS}`));
+      assert.equal(hostname, expected.surroundings!.hostname);
+      assert.deepEqual(lines, expected.birthsAndBlocks);
+    });
+  }
+
+  if (version !== "0.8.0") {
+    test(`a volume of 0.8.0 that ${version} has upgraded keeps its files`, async () => {
+      const volume = new LoneVolume();
+      unpackDirectory(join(recorded, "upgraded"), volume.dataDir);
+      const description = await volume.shell(`${ATTRIBUTES}; ${CONTENTS}; ${BIRTHS_AND_BLOCKS}`);
+      assert.deepEqual(linesOf(description), expected.upgraded);
     });
   }
 

@@ -1,5 +1,6 @@
 // The scripts with which `record.ts` describes a volume, and the tests compare it. Their output is recorded, so they
 // must not change.
+import type { Surroundings } from "../../src/volume/store/upgrade.js";
 
 /** A digest of each file. Of one that is too large to read, only its end. */
 export const CONTENTS = `
@@ -13,6 +14,11 @@ export const ATTRIBUTES = `
   find . -printf '%p %y %m %U:%G links %n inode %i size %s times %A@ %T@ %C@ %l\\n' | cat -v
   stat -c '%n %t:%T' special/*`;
 
+/** The attributes that format 2 has added. */
+export const BIRTHS_AND_BLOCKS = `
+  export LC_ALL=C
+  find . -print0 | sort -z | xargs -0 stat -c '%n born %.9W blocks %b' | cat -v`;
+
 export interface RecordedVolume {
   /** The epoch of the last owner. The directory that was stopped has had one more. */
   readonly epoch: number;
@@ -20,6 +26,11 @@ export interface RecordedVolume {
   readonly lastInode: number;
   readonly attributes: readonly string[];
   readonly contents: readonly string[];
+  /** Release 0.8.0 has recorded none of the fields from here on. */
+  readonly birthsAndBlocks?: readonly string[];
+  readonly surroundings?: Surroundings;
+  /** The output of all three scripts for the volume of 0.8.0, after this release has upgraded and changed it. */
+  readonly upgraded?: readonly string[];
 }
 
 export function linesOf(output: string): string[] {

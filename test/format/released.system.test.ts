@@ -307,7 +307,7 @@ for (const version of LATER) {
   }
 }
 
-for (const version of ["0.8.0"]) {
+for (const version of ["0.8.0", "0.9.0"]) {
   test(`a replica of ${version} remembers the other cluster that it has met`, async (t) => {
     const dataDir = scratchFolder();
     unpackDirectory(join(released(version), "rivals"), dataDir);
