@@ -3,13 +3,13 @@
 // that all members know it (V7).
 
 /** The newest version that this program knows. */
-export const PROTOCOL_VERSION = 11;
+export const PROTOCOL_VERSION = 12;
 
 /**
  * The version of the release before this one. A member that knows only an older one gets no connection, and a cluster
  * whose roster has an older one takes no commands (V8).
  */
-export const PREVIOUS_VERSION = 10;
+export const PREVIOUS_VERSION = 11;
 
 /**
  * The version that brought each feature. Those up to `PREVIOUS_VERSION` are listed only if they decide how an old log
@@ -63,6 +63,7 @@ export const RELEASES: ReadonlyMap<number, string> = new Map([
   [9, "0.7.0"],
   [10, "0.8.0"],
   [11, "0.9.0"],
+  [12, "0.10.0"],
 ]);
 
 /** Whether all members know `feature`. A replica that has no roster yet cannot tell. */

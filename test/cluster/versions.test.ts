@@ -150,7 +150,7 @@ async function usedWith(version: number) {
   return { c, known };
 }
 
-const BOTH_WAYS = /first upgrade all replicas to Synod 0\.8\.0, or stop all of them/;
+const BOTH_WAYS = /first upgrade all replicas to Synod 0\.9\.0, or stop all of them/;
 const WAITS = /takes no commands until its upgrade is complete, and waits for replica 3 /;
 
 test("V8 refusal: beside members that are too old, a new one says what to do, and can go back", async () => {

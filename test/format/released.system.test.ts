@@ -40,7 +40,7 @@ import {
 import { openRival } from "./released-rivals.js";
 
 /** The releases with users, a quota, packs, leader leases and discovery. */
-const SECURED = ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0"];
+const SECURED = ["0.3.0", "0.4.0", "0.5.0", "0.6.0", "0.7.0", "0.8.0", "0.9.0"];
 /** The releases after the first one. `record.ts` has recorded the same kinds of data with each of them. */
 const LATER = ["0.2.0", ...SECURED];
 const ALL = ["0.1.0", ...LATER];

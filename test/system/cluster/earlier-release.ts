@@ -19,13 +19,13 @@ import { ROOT } from "../../support/checkout.js";
 export const RELEASES = {
   "0.3.0": { commit: "2585bf19d73b66f277898001f9897aa284acf129", version: 5 },
   "0.4.0": { commit: "3f6b5a77dd6e769414116d51a5d24b1b8f8c4d54", version: 6 },
-  "0.8.0": { commit: "2ecf9dfa8712c4172dd4cdcc1146c1279fd4d1af", version: 10 },
+  "0.9.0": { commit: "a217e12babfe90d028f88b9434248b7f2c58b15a", version: 11 },
 };
 
 type Release = keyof typeof RELEASES;
 
 /** The only one from which a running cluster is upgraded. */
-export const PREVIOUS_RELEASE: Release = "0.8.0";
+export const PREVIOUS_RELEASE: Release = "0.9.0";
 
 const CACHE = join(ROOT, "node_modules/.cache/synod-releases");
 const PROGRAM = "bin/synod.js";

@@ -16,7 +16,7 @@ for (const shards of [1, 3]) {
     );
     await nodes[0]!.close();
     const hasty = start(1, present);
-    await reported(/first upgrade all nodes to Synod 0\.8\.0/);
+    await reported(/first upgrade all nodes to Synod 0\.9\.0/);
     await hasty.close();
     nodes[0] = start(1, earlier);
     await drawEverywhere();

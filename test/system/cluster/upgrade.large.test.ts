@@ -30,7 +30,7 @@ test("a cluster of 0.4.0 is not rolled, but started whole, and then waits until 
 
   await cluster.signal(0, "SIGTERM");
   cluster.launch(0, present);
-  await logs(0, /it runs Synod 0\.4\.0, .* first upgrade all members to Synod 0\.8\.0, or stop all/);
+  await logs(0, /it runs Synod 0\.4\.0, .* first upgrade all members to Synod 0\.9\.0, or stop all/);
   await cluster.restart(0, { command: old.command });
   await synod("put", "shape", "round");
 

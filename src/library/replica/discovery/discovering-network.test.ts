@@ -85,7 +85,7 @@ test("a new member of 0.3.0, which does not say whom it trusts, gets no place, a
       diskId: "disk 3",
       discovery: { token: "t", enters: "c", trusts },
     });
-  assert.match(JSON.stringify(ask("old")), /too old for this cluster: install Synod 0\.9\.0/);
+  assert.match(JSON.stringify(ask("old")), /too old for this cluster: install Synod 0\.10\.0/);
   ask("new", [moved.run]);
   assert.deepEqual(entrants, ["new"]);
 });
