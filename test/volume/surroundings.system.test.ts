@@ -166,6 +166,18 @@ test("M12: the file of variables is read again at each start, and not with root'
   assert.equal(stdout, "");
 });
 
+test("M12: names with dots and hyphens reach the command, also as another user", async () => {
+  const { volume } = volumeBesideApp();
+  const file = join(volume.folder, "app.env");
+  writeFileSync(file, "discovery.type=single-node\nMY-KEY=1\n");
+  const own = ["run", "--volume", volume.path, "--data-dir", volume.dataDir, "--command-env", file];
+  for (const flags of [[], ["--user", "nobody", "--chdir", "/"]]) {
+    // A shell in between could drop such names, as dash does.
+    const { stdout, stderr } = await synod([...own, ...flags, "--", "printenv", "discovery.type", "MY-KEY"]);
+    assert.equal(stdout, "single-node\n1\n", stderr);
+  }
+});
+
 test("M12: the command inherits three descriptors", async () => {
   const args = fromScript('exec "$@" 9</dev/null 200</dev/null', new LoneVolume().args("ls /proc/$$/fd; :"));
   assert.equal((await run("bash", args)).stdout, "0\n1\n2\n");

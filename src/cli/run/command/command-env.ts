@@ -8,7 +8,7 @@ import { asHelper } from "../system/own-children.js";
 import type { User } from "../system/path-owners.js";
 import { ANYONE_BUT_ROOT, canRedirect } from "../system/path-owners.js";
 import { isInside } from "../system/places.js";
-import { BadVariables, parseVariables } from "./variables-file.js";
+import { BadVariables, type ParsedVariables, parseVariables } from "./variables-file.js";
 
 const MAX_BYTES = 1 << 20;
 const READ_TIMEOUT_MS = 10_000;
@@ -16,13 +16,20 @@ const READ_TIMEOUT_MS = 10_000;
 const READ = `if [ -e "$0" ] && [ ! -f "$0" ]; then echo "it must be a regular file" >&2; exit 1; fi
 exec head -c ${MAX_BYTES + 1} -- "$0"`;
 
+export interface CommandEnv {
+  readonly variables: Readonly<Record<string, string>>;
+  /** An unchanged file gives the same texts at each reading. */
+  readonly warnings: readonly string[];
+}
+
 /** `file` is absolute. Rejects with `UsageError`. */
 export async function readCommandEnv(
   { text: file, source }: Given,
   volume: string,
   user: User | null,
-): Promise<Record<string, string>> {
-  const refusal = (problem: string): UsageError => new UsageError(`${source}: ${file}: ${problem}`);
+): Promise<CommandEnv> {
+  const aboutFile = (problem: string): string => `${source}: ${file}: ${problem}`;
+  const refusal = (problem: string): UsageError => new UsageError(aboutFile(problem));
   if (isInside(file, volume))
     throw refusal("it is inside the volume, where a standby cannot check it: move it out, to every machine");
   // Otherwise that user could put a link to any file of root there, and would get its content.
@@ -33,16 +40,17 @@ export async function readCommandEnv(
     throw Object.assign(refusal(`it cannot be read (${cause.message})${advice}`), { cause });
   });
   if (bytes.length > MAX_BYTES) throw refusal("it is larger than 1 MiB: give the file with the variables");
-  let variables: Map<string, string>;
+  let parsed: ParsedVariables;
   try {
-    variables = parseVariables(bytes);
+    parsed = parseVariables(bytes);
   } catch (error) {
     throw error instanceof BadVariables ? refusal(error.message) : error;
   }
+  const { variables, warnings } = parsed;
   const secret = process.env.SYNOD_PEER_SECRET;
   if (secret && variables.get("SYNOD_PEER_SECRET") === secret)
     throw refusal("it has the secret of this cluster: give the command a file with only its own variables");
-  return Object.fromEntries(variables);
+  return { variables: Object.fromEntries(variables), warnings: warnings.map(aboutFile) };
 }
 
 /** In another process, which can be another user's, and can be killed if it hangs. */

@@ -24,6 +24,13 @@ export interface LaunchPlan {
   readonly cleanupLine: string | null;
 }
 
+export interface PreparedLaunch {
+  readonly launch: Launch;
+  readonly cleanup: Launch | null;
+  /** They are about the file of variables. Every call returns them again, so the caller must log each only once. */
+  readonly warnings: readonly string[];
+}
+
 /** `env` is what the supervisor has inherited. Adds to `warnings`. Throws `UsageError`. */
 export function planLaunch(
   words: readonly string[],
@@ -78,7 +85,7 @@ function nonEmpty(given: Given | undefined, advice: string): Given | null {
 export async function prepareLaunch(
   { launch, envFile, cleanupLine }: LaunchPlan,
   volume: string,
-): Promise<{ readonly launch: Launch; readonly cleanup: Launch | null }> {
+): Promise<PreparedLaunch> {
   const { user } = launch;
   const steps = stepsTo(launch.cwd);
   const cwd = endOf(steps);
@@ -86,11 +93,8 @@ export async function prepareLaunch(
   const outside = steps.filter(({ target }) => target !== null && !isInside(target, volume));
   const objection = objectionToLinks(outside, user?.uid ?? 0);
   if (objection !== null) throw new UsageError(`the working directory: ${objection}`);
-  const env: Launch["env"] = {
-    ...launch.env,
-    PWD: launch.cwd,
-    ...(envFile && (await readCommandEnv(envFile, volume, user))),
-  };
+  const ofFile = envFile && (await readCommandEnv(envFile, volume, user));
+  const env: Launch["env"] = { ...launch.env, PWD: launch.cwd, ...ofFile?.variables };
   const cleanup =
     cleanupLine &&
     shellLine(cleanupLine, {
@@ -103,7 +107,7 @@ export async function prepareLaunch(
       },
       user,
     });
-  return { launch: { ...launch, cwd, env }, cleanup: cleanup || null };
+  return { launch: { ...launch, cwd, env }, cleanup: cleanup || null, warnings: ofFile?.warnings ?? [] };
 }
 
 /** A number needs no entry in the user database, as in a container. */

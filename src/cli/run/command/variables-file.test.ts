@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { parseVariables } from "./variables-file.js";
 
 const parse = (text: string, encoding: BufferEncoding = "utf8") =>
-  Object.fromEntries(parseVariables(Buffer.from(text, encoding)));
+  Object.fromEntries(parseVariables(Buffer.from(text, encoding)).variables);
 
 test("values are read as systemd reads them", () => {
   for (const [text, value] of [
@@ -30,11 +30,21 @@ test("files for a shell and from Windows work too", () => {
     assert.deepEqual(parse(text, encoding), { A: "1", export: "2", B: "3" });
 });
 
+test("a name may have dots and hyphens, and begin with a digit", () => {
+  assert.deepEqual(parse("discovery.type=1\nexport MY-KEY=2\nexport.to=3\n2FA=4"), {
+    "discovery.type": "1",
+    "MY-KEY": "2",
+    "export.to": "3",
+    "2FA": "4",
+  });
+});
+
 test("a bad line is named, and not quoted", () => {
   for (const [text, pattern] of [
     ["A=1\nhunter2\n", /^line 2 is not NAME=value/],
     ["A: hunter2", /^line 1 is not/],
-    ["MY-KEY=hunter2", /^line 1 is not/],
+    ["MY KEY=hunter2", /^line 1 is not/],
+    ["--password=hunter2", /^line 1 is not/],
     ["=hunter2", /^line 1 is not/],
     ["A='1\n2'\nB=\"hunter2\nC=3", /^line 3 has a quote that is never closed/],
     ["A=1\nB=hunter2\0", /^line 2 has a zero byte/],

@@ -1,20 +1,32 @@
 // Parses a file of environment variables, as systemd does for `EnvironmentFile`. It also takes `export`, a comment
-// after a quoted value, and files from Windows. Unlike systemd, it refuses a line that it does not understand.
+// after a quoted value, dots and hyphens in names, and files from Windows. Unlike systemd, it refuses a line that it
+// does not understand.
+import { otherReadings } from "./other-readings.js";
 
 /** The message names the line, but quotes nothing of it, since it may have a secret. */
 export class BadVariables extends Error {}
 
+export interface ParsedVariables {
+  readonly variables: ReadonlyMap<string, string>;
+  /** Where Compose or dotenv would read another value. Each names the line and the variable, but never the value. */
+  readonly warnings: readonly string[];
+}
+
+const MAX_WARNINGS = 20;
+
 const BLANK_OR_COMMENT = /[ \t]*(?:[#;][^\n]*)?(?:\n|$)/y;
-const NAME = /[ \t]*(?:export[ \t]+)?([A-Za-z_][A-Za-z\d_]*)[ \t]*=[ \t]*/y;
-const IN_SINGLE_QUOTES = /'([^']*)'(?:[ \t]+#[^\n]*|[ \t]*)/y;
-const IN_DOUBLE_QUOTES = /"((?:[^"\\]|\\.)*)"(?:[ \t]+#[^\n]*|[ \t]*)/sy;
+const NAME = /[ \t]*(?:export[ \t]+)?(\w[\w.-]*)[ \t]*=[ \t]*/y;
+const IN_SINGLE_QUOTES = /('[^']*')(?:[ \t]+#[^\n]*|[ \t]*)/y;
+const IN_DOUBLE_QUOTES = /("(?:[^"\\]|\\.)*")(?:[ \t]+#[^\n]*|[ \t]*)/sy;
 /** A backslash protects the next character, also a blank at the end. Other blanks count only before something else. */
 const UNQUOTED = /(?!["'])((?:[ \t]*(?:\\.?|[^\\\n \t]))*)[ \t]*(?:\n|$)/sy;
 
 /** Throws `BadVariables`. */
-export function parseVariables(bytes: Uint8Array): Map<string, string> {
+export function parseVariables(bytes: Uint8Array): ParsedVariables {
   const text = textOf(bytes).replace(/\r\n?/g, "\n");
   const variables = new Map<string, string>();
+  const warnings: string[] = [];
+  let unlisted = 0;
   let at = 0;
   const take = (pattern: RegExp): string | null => {
     pattern.lastIndex = at;
@@ -23,10 +35,10 @@ export function parseVariables(bytes: Uint8Array): Map<string, string> {
     at = pattern.lastIndex;
     return match[1] ?? "";
   };
+  const lineAt = (position: number): string => `line ${text.slice(0, position).split("\n").length}`;
   const refusal = (position: number, problem: string): BadVariables =>
-    new BadVariables(`line ${text.slice(0, position).split("\n").length} ${problem}`);
-  const takeQuoted = (): string | undefined =>
-    take(IN_SINGLE_QUOTES) ?? take(IN_DOUBLE_QUOTES)?.replace(/\\(?:\n|(["\\`$]))/g, "$1");
+    new BadVariables(`${lineAt(position)} ${problem}`);
+  const takeQuoted = (): string | null => take(IN_SINGLE_QUOTES) ?? take(IN_DOUBLE_QUOTES);
 
   if (text.includes("\0")) throw refusal(text.indexOf("\0"), "has a zero byte: save the file as UTF-8 text");
   while (at < text.length) {
@@ -35,15 +47,29 @@ export function parseVariables(bytes: Uint8Array): Map<string, string> {
     if (name === null)
       throw refusal(
         at,
-        "is not NAME=value, with letters, digits and _ in the name: correct it, or put # before it",
+        "is not NAME=value, with letters, digits, _, . and - in the name: correct it, or put # before it",
       );
-    let value = "";
-    for (let part = takeQuoted(); part !== undefined; part = takeQuoted()) value += part;
-    const rest = take(UNQUOTED);
-    if (rest === null) throw refusal(at, "has a quote that is never closed");
-    variables.set(name, value + rest.replace(/\\(?:\n|(.?))/g, "$1"));
+    const start = at;
+    const quoted: string[] = [];
+    for (let part = takeQuoted(); part !== null; part = takeQuoted()) quoted.push(part);
+    const unquoted = take(UNQUOTED);
+    if (unquoted === null) throw refusal(at, "has a quote that is never closed");
+    const value = quoted.map(withoutQuotes).join("") + unquoted.replace(/\\(?:\n|(.?))/g, "$1");
+    const spelling = { quoted, unquoted, hasBlankBefore: text[start - 1] !== "=" };
+    for (const reading of otherReadings({ spelling, value, earlier: variables })) {
+      if (warnings.length < MAX_WARNINGS) warnings.push(`${lineAt(start)}: ${name} ${reading}`);
+      else unlisted += 1;
+    }
+    variables.set(name, value);
   }
-  return variables;
+  if (unlisted > 0)
+    warnings.push(`the file has ${unlisted} more of these problems: correct those above to see them`);
+  return { variables, warnings };
+}
+
+function withoutQuotes(part: string): string {
+  const inside = part.slice(1, -1);
+  return part.startsWith("'") ? inside : inside.replace(/\\(?:\n|(["\\`$]))/g, "$1");
 }
 
 /** Windows PowerShell writes UTF-16. The decoder drops the byte order mark. */
