@@ -46,10 +46,10 @@ export const SINCE = {
   safeDeploys: 8,
   /** A request for a read carries the promise of its origin (R8). */
   readsWithPromise: 8,
-  /** The tables of a volume have format 2. */
-  volumeFormat2: 11,
   /** The snapshots of a database leave out its free pages, since no writer builds on what those hold. */
   omittedPages: 11,
+  /** The tables of a volume have format 3. */
+  volumeFormat3: 12,
 } as const;
 
 /** The first release with each version. */

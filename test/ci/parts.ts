@@ -10,7 +10,6 @@ export type Need =
   | "debootstrap"
   | "deploy"
   | "etcd_programs"
-  | "firewall"
   | "fuse"
   | "go"
   | "node22"
@@ -35,7 +34,7 @@ export interface Part {
 }
 
 export const CORE: Part = {
-  needs: ["firewall", "fuse"],
+  needs: ["fuse"],
   commands: ["npm run check:read", "on_node20 npm test"],
   tests: [
     "verify/*/regressions.",

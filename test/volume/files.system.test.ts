@@ -137,7 +137,7 @@ test("extract writes nothing outside its directory, whatever names the backup ha
     await changeTables(volume, sql);
     const { stderr } = await synod(["snapshot", "extract", volume.dataDir, join(volume.folder, "out")]);
     assert.match(stderr, /has an entry that no volume can have/, sql);
-    assert.deepEqual([readdirSync(outside), readdirSync(volume.folder).sort()], [[], ["data", "volume"]]);
+    assert.deepEqual([readdirSync(outside), readdirSync(volume.folder).sort()], [[], ["data"]]);
   }
 });
 

@@ -136,6 +136,8 @@ test("three supervisors", (t) => {
       assert.equal((await synod(["volume", "import", files, "--data-dir", hosts.dataDir(1)])).status, 0);
       hosts.start(2);
       await hosts.start(1).line(/serves only once it knows that no other machine has newer data/);
+      // As a program would that creates its directory.
+      await onHost(3, `mkdir ${volume}`);
       hosts.start(3, ["--volume", join(folder, "date")]);
       await hosts.untilSound();
       await hosts.switchOver(1);

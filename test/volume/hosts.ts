@@ -1,8 +1,8 @@
 // Three supervisors, each with a network and a host name of its own, on a switch that only this process is also on.
 // The namespaces and their links vanish with the processes that hold them. It needs root, FUSE and iproute2.
 import { execFileSync } from "node:child_process";
-import { chmodSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { PROGRAM } from "../support/checkout.js";
 import { freePorts } from "../support/free-port.js";
 import { type Running, start } from "../support/process.js";
@@ -22,12 +22,14 @@ export interface Deployment {
   readonly flags?: readonly string[];
   /** A script for bash, which runs in the volume. */
   readonly script: string;
+  /** It runs the script in place of bash. */
+  readonly shell?: string;
 }
 
 export class Hosts {
   readonly folder = scratchFolder();
-  /** Every host has the same path, in a mount namespace of its own. */
-  readonly volume = join(this.folder, "volume");
+  /** Every host has the same path, in a folder that only its own mount namespace has. */
+  readonly volume = join(this.folder, "local/volume");
   readonly #supervisors = new Map<number, Running>();
   readonly #logs: Running[] = [];
   /** The first is that of the switch. */
@@ -40,6 +42,7 @@ export class Hosts {
   constructor(deployment: Deployment) {
     this.deployment = deployment;
     chmodSync(this.folder, 0o755);
+    mkdirSync(dirname(this.volume));
   }
 
   /** Each network has eight addresses of 198.18.0.0/15, which is reserved for tests. */
@@ -77,6 +80,10 @@ export class Hosts {
     for (const host of HOSTS) {
       this.ip(host, "link set lo up");
       execFileSync("nsenter", this.on(host, "mount", "--bind", names, "/etc/hosts"));
+      execFileSync(
+        "nsenter",
+        this.on(host, "mount", "-t", "tmpfs", "-o", "mode=755", "local", dirname(this.volume)),
+      );
     }
   }
 
@@ -103,7 +110,7 @@ export class Hosts {
   }
 
   start(host: number, moreFlags: readonly string[] = []): Running {
-    const { flags = [], script } = this.deployment;
+    const { flags = [], script, shell = "bash" } = this.deployment;
     const args = [
       ...["run", "--name", `h${host}`, "--volume", this.volume, "--data-dir", this.dataDir(host)],
       ...["--discover", HOSTS.map((each) => this.address(each)).join(), "--cluster-size", "3"],
@@ -114,7 +121,7 @@ export class Hosts {
         String(Port.relay),
       ],
       ...["--listen-admin-urls", `http://0.0.0.0:${Port.admin}`, ...flags, ...moreFlags],
-      ...["--", "bash", "-euc", `cd "$0"; ${script}`, this.volume],
+      ...["--", shell, "-euc", `cd "$0"; ${script}`, this.volume],
     ];
     const running = start("nsenter", this.on(host, process.execPath, this.program, ...args), {
       env: { ...ENV, HOST: String(host) },
@@ -198,19 +205,4 @@ export async function withHosts(deployment: Deployment, use: (hosts: Hosts) => P
   } finally {
     await hosts.close();
   }
-}
-
-/** Starts all three, and resolves with the owner, followed by the standbys. */
-export async function ownerAndStandby(hosts: Hosts): Promise<[number, number, number]> {
-  for (const host of HOSTS) hosts.start(host);
-  await hosts.untilSound();
-  const owner = await hosts.owner();
-  return [owner, ...HOSTS.filter((host) => host !== owner)] as [number, number, number];
-}
-
-/** A script for a `Deployment`, which runs this source with Node.js. */
-export function nodeScript(source: string): string {
-  const file = join(scratchFolder(), "server.cjs");
-  writeFileSync(file, source);
-  return `exec ${JSON.stringify(process.execPath)} ${file}`;
 }

@@ -86,6 +86,23 @@ open("photo", "w").close(); os.chmod("photo", 0o644); os.setxattr("photo", "user
   assert.equal(await shell(out, "stat -c '%n %a' *"), "denied 600\ngranted 600\nphoto 644\n");
 });
 
+test("an import names each link that leaves the tree, and no other", async () => {
+  const { folder, dataDir } = new LoneVolume();
+  await shell(
+    folder,
+    `mkdir -p source/sub disk source-2; ln -s source current; cd source; touch file
+    ln -s ${folder}/disk uploads; ln -s ../../source-2 sub/sibling; ln -s ../missing dangling
+    ln -s ../file sub/near; ln -s ${folder}/source/file absolute; ln -s ${folder}/current/later later; ln -s loop loop`,
+  );
+  const output = await succeeds("volume", "import", join(folder, "current"), "--data-dir", dataDir);
+  const named = output.matchAll(/the link (\S+) leads out of the directory, to (\S+), .* not replicated/g);
+  assert.deepEqual(Array.from(named, ([, link, target]) => `${link} ${target}`).sort(), [
+    "./dangling ../missing",
+    "./sub/sibling ../../source-2",
+    `./uploads ${folder}/disk`,
+  ]);
+});
+
 test("an import refuses files that a program still has open for writing, but not those that it reads", async () => {
   const volume = new LoneVolume();
   const source = join(volume.folder, "source");

@@ -1,7 +1,7 @@
 // A lone supervisor with its keeper and its command, as real processes.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { chmodSync, chownSync, existsSync, readdirSync, symlinkSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, mkdirSync, symlinkSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -33,6 +33,8 @@ test("bad settings get a clear error, and create no data directory", async () =>
     [[...usual, "--forward", "0.0.0.0:3000=localhost:3000", "true"], 2, /cannot both listen/],
     [[...usual, "--forward", "127.0.0.1:80=app:3000", "true"], 2, /runs on this machine/],
     [[...usual, "--failover-timeout", "5", "true"], 2, /use a duration/],
+    [[...usual, "--start-timeout", "1m", "true"], 2, /would not be used: give --health-check or --forward/],
+    [[...usual, "--health-check", "true", "--start-timeout", "90", "true"], 2, /use a duration/],
     [[...usual, "--relay-port", "2381", "true"], 2, /needs --discover/],
     [[...usual, "--cluster-size", "3", "true"], 2, /needs --discover/],
     [[...usual, "--user", "no-such-user", "true"], 2, /has no user/],
@@ -110,7 +112,7 @@ test("the command dies with its lease, its keeper or its supervisor, and a dead 
   await next.ended;
   assert.ok(isMounted(volume.path));
   assert.match(await volume.shell("cat runs"), /^(run\n){3,}$/);
-  assert.deepEqual(readdirSync(volume.path), []);
+  assert.ok(!existsSync(volume.path));
 });
 
 test("a command whose volume is unmounted lazily is killed, and starts again on a new mount", async () => {
@@ -196,6 +198,7 @@ test("with --user, the command has no privileges, secrets or descriptors of the 
 test("a working directory in the volume is entered after the mount", async () => {
   const volume = new LoneVolume();
   await volume.shell("echo text >file");
+  mkdirSync(volume.path);
   const args = ["run", "--volume", ".", "--data-dir", volume.dataDir, "--", "cat", "file"];
   assert.equal((await synod(args, { cwd: volume.path })).stdout, "text\n");
 });

@@ -178,6 +178,17 @@ test("M12: names with dots and hyphens reach the command, also as another user",
   }
 });
 
+test("M12: a value that Compose would read differently stays, with one warning that does not quote it", async () => {
+  const volume = new LoneVolume();
+  const file = join(volume.folder, "app.env");
+  writeFileSync(file, "MODE=hunter2 # note\n");
+  // The file is read again after five seconds.
+  const { stdout, stderr } = await synod(volume.args('echo "$MODE"; sleep 7', ["--command-env", file]));
+  assert.equal(stdout, "hunter2 # note\n");
+  assert.equal(stderr.match(/line 1\b.*MODE/g)?.length, 1, stderr);
+  assert.doesNotMatch(stderr, /hunter2/);
+});
+
 test("M12: the command inherits three descriptors", async () => {
   const args = fromScript('exec "$@" 9</dev/null 200</dev/null', new LoneVolume().args("ls /proc/$$/fd; :"));
   assert.equal((await run("bash", args)).stdout, "0\n1\n2\n");

@@ -35,11 +35,17 @@ test("supervisors of the previous release are replaced one by one, and take turn
     await upgrade(first);
     await untilAllServe();
     await switchOver(first);
+    for (const order of ["stop-command", "start-command"])
+      assert.equal((await hosts.admin(second, order)).status, 0, hosts.logs);
     await upgrade(second);
     await switchOver(last);
     await upgrade(last);
     await hosts.until(() => HOSTS.every((host) => versionOf(hosts, host) === PROTOCOL_VERSION));
     await untilAllServe();
-    assert.match(hosts.supervisor(first).output, /has not recorded a host name/);
+    // Only the newest format records this, so the volume has been upgraded too.
+    await switchOver(last);
+    await switchOver(first);
+    const { stdout } = await hosts.admin(second, "status");
+    assert.match(stdout, new RegExp(`last ended .* \\(h${last}\\).*: it was stopped for a handover`));
   });
 });

@@ -2,21 +2,23 @@
 // the others, and as trials on a calm cluster, where the outcome is certain.
 import assert from "node:assert/strict";
 import { removeInOrder, setCommandStopped } from "../../src/volume/ownership/orders.js";
+import { PORT_CHECK_MS } from "../../src/volume/ownership/port-watch.js";
 import type { SupervisorPorts } from "../../src/volume/ownership/ports.js";
+import type { Supervisor } from "../../src/volume/ownership/supervisor.js";
 import { OrderFailed } from "../../src/volume/ownership/switchover.js";
-import { FAILURES_PER_TURN, KILL_TIMEOUT_MS } from "../../src/volume/ownership/term-state.js";
+import { KILL_TIMEOUT_MS } from "../../src/volume/ownership/term-state.js";
 import { TOUCH_TIMEOUT_MS } from "../../src/volume/ownership/touch-guard.js";
 import { ROOT } from "../../src/volume/store/records.js";
 import { injects } from "../search/current-run.js";
-import { Flaws, USUAL_PATH } from "./flaws.js";
+import { Flaws, START_FLAWS, USUAL_PATH } from "./flaws.js";
 import { ABANDON_MS, type Commands, SICK_AFTER_MS, type SimulatedWorkplace } from "./simulated-workplace.js";
 import type { Stage } from "./stage.js";
 
 export const HEALTH_TIMEOUT_MS = 3000;
 /** An orderly move, from its cause to the next start, with the longest cleanup. */
-const MOVE_MS = 7000;
+export const MOVE_MS = 7000;
 /** The longest timeout of any machine. An owner abstains for as long after its term. */
-const TIMEOUT_MS = 5000;
+export const TIMEOUT_MS = 5000;
 /** After the owner's death, with an election and the longest cleanup. */
 const FAILOVER_MS = 11_500;
 
@@ -25,6 +27,11 @@ export interface Supervised {
   readonly stage: Stage;
   readonly commands: Commands;
   readonly hasHealthCheck: boolean;
+  readonly hasCleanup: boolean;
+  readonly startTimeoutMs: number | null;
+  /** As in the quick start, all machines are one, so each sees the command at its own port. */
+  readonly sharesPort: boolean;
+  supervisorOn(machine: number): Supervisor;
   /** Whether the volume has the newest format, or will soon. */
   isUpgraded(): boolean;
   untilRunning(maxMs: number, otherwise: string): Promise<SimulatedWorkplace>;
@@ -61,6 +68,16 @@ export class FlawedMachines {
     const faults = {
       unfit: () => this.#makeUnfit(machine),
       mistype: () => this.#mistype(machine),
+      flawedStart: () => {
+        this.of(machine).ofStart = dice.pick(START_FLAWS);
+        if (dice.chance(0.5)) running?.crash();
+      },
+      takenPort: () => {
+        this.of(machine).isPortTaken = true;
+      },
+      hungEngine: () => {
+        flaws.failsCleanup = this.#run.hasCleanup;
+      },
       hang: () => running?.hang(),
       slowStart() {
         commands.startMs = 4000;
@@ -92,14 +109,18 @@ export class FlawedMachines {
     await this.#orders;
     commands.startMs = 0;
     for (const [machine, flaws] of this.#flaws) {
-      const needsRestart = flaws.isMistyped || flaws.isBeingRemoved || flaws.hasHadStuckProcess;
+      const needsRestart =
+        flaws.isMistyped ||
+        flaws.isBeingRemoved ||
+        flaws.hasHadStuckProcess ||
+        flaws.ofStart === "keeperHangs";
       Object.assign(flaws, new Flaws(this.#pathOf(machine)));
       if (needsRestart && stage.world.ids.includes(machine)) await this.#restart(machine);
     }
-    if (commands.running?.isHung) commands.running.crash();
+    if (commands.running?.isHung || commands.running?.isReady === false) commands.running.crash();
     for (let attempts = 0; this.#mayBeStopped; attempts += 1) {
       assert.ok(attempts < 10, "obeys: the command cannot be started");
-      await this.#setStopped(false);
+      await this.setStopped(false);
       await stage.world.sleep(500);
     }
   }
@@ -108,89 +129,105 @@ export class FlawedMachines {
   readonly trials = {
     unfitOwner: async (): Promise<void> => {
       const { world, dice, reach } = this.#run.stage;
-      const [owner, ...standbys] = await this.#settle();
+      const [owner, ...standbys] = await this.settle();
       const fit = dice.pick(standbys);
       for (const other of standbys.filter((id) => id !== fit))
         if (dice.chance(0.5)) this.#makeUnfit(other);
         else this.of(other).freeBytes = 1.5 * this.#run.stage.sizes.reservedBytes;
-      this.#makeUnfit(owner);
+      this.of(owner).freeBytes = 0;
       await world.sleep(MOVE_MS + 10_000);
-      assert.deepEqual(
-        this.#startedOn(),
-        [fit],
-        "handsOver: the command is to move once, to the fit machine",
-      );
+      assert.deepEqual(this.startedOn(), [fit], "handsOver: the command is to move once, to the fit machine");
       assert.ok(!(await this.#run.switchOver(fit, owner)), "handsOver: an unfit machine takes a switchover");
       reach("an unfit owner hands over");
     },
     unfitStandby: async (): Promise<void> => {
       const { world, dice, reach } = this.#run.stage;
-      const [owner, ...standbys] = await this.#settle();
+      const [owner, ...standbys] = await this.settle();
       const fit = dice.pick(standbys);
       for (const other of standbys.filter((id) => id !== fit)) this.#makeUnfit(other);
       world.crash(owner);
       await world.sleep(FAILOVER_MS + 3000);
-      assert.deepEqual(this.#startedOn(), [fit], "fitGoesFirst: the fit machine is to take over");
+      assert.deepEqual(this.startedOn(), [fit], "fitGoesFirst: the fit machine is to take over");
       reach("a fit machine takes over before an unfit one");
     },
     allUnfit: async (): Promise<void> => {
       const { world, reach } = this.#run.stage;
-      const [owner] = await this.#settle();
+      const [owner] = await this.settle();
       for (const machine of world.ids) this.#makeUnfit(machine);
       await world.sleep(8000);
-      assert.deepEqual(this.#startedOn(), [], "leavesAlone: the command moves although no machine is fit");
+      assert.deepEqual(this.startedOn(), [], "leavesAlone: the command moves although no machine is fit");
       world.crash(owner);
       await world.sleep(FAILOVER_MS + TIMEOUT_MS + 8000);
-      assert.equal(this.#startedOn().length, 1, "anyoneTakesOver: the command is to start once more");
+      assert.ok(this.startedOn().length > 0, "anyoneTakesOver: no machine tries to start the command");
       reach("an unfit machine takes over, since all are unfit");
     },
-    sickMachine: async (): Promise<void> => {
-      const { stage, commands, hasHealthCheck } = this.#run;
-      if (!hasHealthCheck) return;
-      const [owner] = await this.#settle();
-      this.of(owner).isSick = true;
-      commands.running!.hang();
-      await stage.world.sleep(FAILURES_PER_TURN * (SICK_AFTER_MS + HEALTH_TIMEOUT_MS + 4000));
-      assert.notEqual(
-        commands.running?.host.life.id ?? owner,
-        owner,
-        "restartsHung: a sick machine keeps the command",
-      );
-      stage.reach("a command that keeps hanging goes to another machine");
-    },
-    slowStart: async (): Promise<void> => {
+    harmless: async (): Promise<void> => {
       const { stage, commands } = this.#run;
-      await this.#settle();
-      commands.startMs = 25_000;
-      commands.running!.crash();
-      await stage.world.sleep(commands.startMs + 8000);
-      assert.equal(this.#startedOn().length, 1, "leavesAlone: a command is restarted while it starts");
-      stage.reach("a slow start is waited for");
+      const { world, dice, reach } = stage;
+      const [owner] = await this.settle();
+      const { running } = commands;
+      const flaws = this.of(owner);
+      if (dice.chance(0.7)) flaws.cannotRun = true;
+      else flaws.stuckUntil = Number.POSITIVE_INFINITY;
+      await world.sleep(4 * PORT_CHECK_MS);
+      assert.ok(
+        running!.isCommandRunning && this.startedOn().length === 0,
+        "leavesAlone: what concerns only the next start has stopped the command",
+      );
+      reach("a command runs on while its next start would fail");
+    },
+    takenPort: async (): Promise<void> => {
+      const { stage, sharesPort, supervisorOn, switchOver } = this.#run;
+      const { world, dice, reach } = stage;
+      const [owner, ...standbys] = await this.settle();
+      const taken = sharesPort ? null : dice.pick(standbys);
+      const isUnfit = (id: number): boolean => supervisorOn(id).judgement.againstOwning.length > 0;
+      if (taken !== null) this.of(taken).isPortTaken = true;
+      await world.sleep(3 * PORT_CHECK_MS);
+      assert.deepEqual(
+        world.holders.filter(isUnfit),
+        taken === null ? [] : [taken],
+        "seesTakenPort: only a machine whose port another program has is unfit",
+      );
+      if (taken === null) return reach("supervisors that share a port are all fit");
+      assert.ok(!(await switchOver(owner, taken)), "seesTakenPort: that machine takes a switchover");
+      this.of(taken).isPortTaken = false;
+      await world.sleep(2 * PORT_CHECK_MS);
+      assert.ok(await switchOver(owner, taken), "seesTakenPort: that machine stays unfit");
+      reach("a standby whose port is taken is unfit until it is free");
+    },
+    hungEngine: async (): Promise<void> => {
+      const { stage, commands, hasCleanup } = this.#run;
+      const { world, dice, reach } = stage;
+      if (!hasCleanup) return;
+      const [owner, ...standbys] = await this.settle();
+      this.of(owner).failsCleanup = true;
+      if (dice.chance(0.5)) commands.running!.crash();
+      else await this.#run.switchOver(owner, dice.pick(standbys));
+      await world.sleep(MOVE_MS + 5000);
+      assert.notEqual(commands.running?.host.life.id ?? owner, owner, "leavesBehind: the command is to move");
+      reach("an application outlives its cleanup beside its successor");
     },
     unkillable: async (): Promise<void> => {
       const { stage, commands } = this.#run;
-      const [owner] = await this.#settle();
+      const [owner] = await this.settle();
       commands.running!.hasUnkillableChild = true;
       commands.running!.crash();
       await stage.world.sleep(KILL_TIMEOUT_MS + ABANDON_MS + MOVE_MS);
-      assert.notEqual(
-        this.#startedOn()[0] ?? owner,
-        owner,
-        "leavesBehind: the command is to start elsewhere",
-      );
+      assert.notEqual(this.startedOn()[0] ?? owner, owner, "leavesBehind: the command is to start elsewhere");
       stage.reach("a process that cannot be killed is left behind");
     },
     mistype: async (): Promise<void> => {
       const { stage, commands } = this.#run;
       const { world, dice, reach } = stage;
-      const [owner, ...standbys] = await this.#settle();
+      const [owner, ...standbys] = await this.settle();
       const typo = dice.pick(standbys);
       await this.#mistype(typo);
       await world.sleep(3000);
       const { program } = commands.running!;
       if (!(await this.#run.switchOver(owner, typo))) return;
       const hasFiles = program.history.at(-1)!.node(ROOT).entries.size > 0;
-      if (!hasFiles || !this.#run.isUpgraded()) return;
+      if (!hasFiles) return;
       await world.sleep(TOUCH_TIMEOUT_MS + MOVE_MS + TIMEOUT_MS);
       assert.notEqual(
         commands.running?.host.life.id ?? typo,
@@ -205,7 +242,7 @@ export class FlawedMachines {
     },
     move: async (): Promise<void> => {
       const { stage, commands } = this.#run;
-      await this.#settle();
+      await this.settle();
       commands.running!.hasMoved = true;
       await stage.world.sleep(MOVE_MS);
       assert.equal(commands.running?.hasMoved, false, "mountsAnew: the command is to run on a new mount");
@@ -213,19 +250,13 @@ export class FlawedMachines {
     },
     stop: async (): Promise<void> => {
       const { world, dice, reach } = this.#run.stage;
-      const [owner, ...standbys] = await this.#settle();
-      const isObeyed = await this.#setStopped(true);
-      assert.equal(
-        isObeyed,
-        this.#run.isUpgraded(),
-        "obeys: a stop works once all members know it, and only then",
-      );
-      if (!isObeyed) return;
+      const [owner, ...standbys] = await this.settle();
+      assert.ok(await this.setStopped(true), "obeys: a stop fails on a calm cluster");
       assert.ok(await this.#run.switchOver(owner, standbys[0]!), "obeys: a stopped volume cannot be moved");
       world.crash(standbys[0]!);
       await world.sleep(FAILOVER_MS + TIMEOUT_MS);
       assert.ok(
-        await this.#setStopped(false, dice.pick([owner, ...standbys.slice(1)])),
+        await this.setStopped(false, dice.pick([owner, ...standbys.slice(1)])),
         "obeys: it does not start",
       );
       await this.#run.untilRunning(0, "obeys: the command does not run");
@@ -233,7 +264,7 @@ export class FlawedMachines {
     },
     remove: async (): Promise<void> => {
       const { stage, commands } = this.#run;
-      const [owner] = await this.#settle();
+      const [owner] = await this.settle();
       const { running } = commands;
       const remove = async (): Promise<void> =>
         assert.ok(running!.isReleased, "removesInOrder: it has not released");
@@ -252,16 +283,16 @@ export class FlawedMachines {
   async untilSteady(): Promise<void> {
     const { stage, commands } = this.#run;
     const { time } = stage.world;
-    const deadline = time.now() + 60_000;
+    const deadline = time.now() + 90_000;
     const isSteady = (): boolean =>
-      commands.running?.isCommandRunning === true && time.now() > commands.starts.at(-1)!.at + SICK_AFTER_MS;
+      commands.running?.isReady === true && time.now() > commands.starts.at(-1)!.at + SICK_AFTER_MS;
     for (; !isSteady(); await stage.world.sleep(200))
       assert.ok(time.now() < deadline, "comesToRest: the command does not keep running on sound machines");
   }
 
   /** So that a backup records it. */
   stop(): Promise<boolean> {
-    return this.#setStopped(true);
+    return this.setStopped(true);
   }
 
   #pathOf(machine: number): string {
@@ -269,15 +300,16 @@ export class FlawedMachines {
   }
 
   /** Returns the owner, and then the standbys. */
-  async #settle(): Promise<[number, ...number[]]> {
+  async settle(): Promise<[number, ...number[]]> {
     const { stage, commands } = this.#run;
     await this.untilSteady();
     const owner = commands.running!.host.life.id;
     commands.starts.length = 0;
+    commands.owners.length = 0;
     return [owner, ...stage.world.holders.filter((id) => id !== owner)];
   }
 
-  #startedOn(): number[] {
+  startedOn(): number[] {
     return this.#run.commands.starts.map(({ machine }) => machine);
   }
 
@@ -286,8 +318,13 @@ export class FlawedMachines {
     else this.of(machine).freeBytes = 0;
   }
 
-  async #mistype(machine: number): Promise<void> {
+  /** It takes effect when that machine's supervisor next starts. */
+  mistypePathOf(machine: number): void {
     Object.assign(this.of(machine), { volumePath: `/srv/app/date${machine}`, isMistyped: true });
+  }
+
+  async #mistype(machine: number): Promise<void> {
+    this.mistypePathOf(machine);
     await this.#restart(machine);
   }
 
@@ -304,15 +341,15 @@ export class FlawedMachines {
   }
 
   async #stopFor(ms: number): Promise<void> {
-    await this.#setStopped(true);
+    await this.setStopped(true);
     await this.#run.stage.world.sleep(ms);
-    await this.#setStopped(false);
+    await this.setStopped(false);
   }
 
-  async #setStopped(isStopped: boolean, via?: number): Promise<boolean> {
+  async setStopped(isStopped: boolean, via?: number): Promise<boolean> {
     const { stage, commands } = this.#run;
     // Whatever an operator hears, the order may have had its effect.
-    this.#mayBeStopped = this.#run.isUpgraded();
+    this.#mayBeStopped = true;
     commands.isStopped = false;
     const isObeyed = await this.#run.order(via ?? stage.dice.pick(stage.world.ids), (ports) =>
       setCommandStopped(ports, isStopped),

@@ -4,9 +4,26 @@ import { ROOMY_BYTES } from "./stage.js";
 
 export const USUAL_PATH = "/srv/app/data";
 
+/** What goes wrong with every start on a machine, in the order of its phases. No check finds these beforehand. */
+export const START_FLAWS = [
+  "mountFails",
+  "keeperHangs",
+  "cannotExecute",
+  "endsBeforeReady",
+  "neverReady",
+  "endsOnceReady",
+  "hangsLater",
+] as const;
+
+export type StartFlaw = (typeof START_FLAWS)[number];
+
 export class Flaws {
   freeBytes = ROOMY_BYTES;
+  /** These two fail the next start, and do no harm to a command that runs. */
   cannotRun = false;
+  isPortTaken = false;
+  /** Its container engine hangs, so a cleanup fails, and the application lives on. */
+  failsCleanup = false;
   /** Until then, a process of an earlier term cannot be killed. */
   stuckUntil = 0;
   hasHadStuckProcess = false;
@@ -14,12 +31,15 @@ export class Flaws {
   volumePath: string;
   /** That path is a typing error, so the command keeps its files on the local disk. */
   isMistyped = false;
-  /** Every command on it hangs some time after its start. */
-  isSick = false;
+  ofStart: StartFlaw | null = null;
   isBeingRemoved = false;
 
   constructor(volumePath: string) {
     this.volumePath = volumePath;
+  }
+
+  get preventsStart(): boolean {
+    return this.cannotRun || this.isPortTaken || this.failsCleanup || this.ofStart === "cannotExecute";
   }
 
   problemsAt(now: number): MachineProblems {

@@ -8,6 +8,7 @@ import { checkVolume } from "../../src/volume/offline/check.js";
 import { type Connection, isPassing, persist, type Run } from "../../src/volume/store/connection.js";
 import { commitAsOwner } from "../../src/volume/store/owner-commit.js";
 import { CHUNK_BYTES } from "../../src/volume/store/records.js";
+import { NEWEST_FORMAT, PREVIOUS_FORMAT } from "../../src/volume/store/schema.js";
 import { Tables } from "../../src/volume/store/tables.js";
 import { EpochLost, readTenure } from "../../src/volume/store/tenure.js";
 import { upgradeVolume } from "../../src/volume/store/upgrade.js";
@@ -88,8 +89,11 @@ export class Owner {
     try {
       const files = await FileSystem.takeOver(ports, claim, { uid: 0, gid: 0 });
       await files.sweepLeftovers();
+      const format = claim.epoch % 2 === 0 ? NEWEST_FORMAT : PREVIOUS_FORMAT;
       if (upgrades)
-        await commitAsOwner(ports, (run) => upgradeVolume(run, { epoch: claim.epoch, hostname: "host" }));
+        await commitAsOwner(ports, (run) =>
+          upgradeVolume(run, { epoch: claim.epoch, format, hostname: "host" }),
+        );
       trace?.(`machine ${this.#host.life.id} owns epoch ${claim.epoch}`);
       return new Kernel((request) => clock.call(() => answer(files, request)));
     } catch (error) {

@@ -1,8 +1,9 @@
 // The search `volume`: a program works on the files of a volume, while the machines of its database suffer all their
 // faults. In some runs supervisors choose the owner, and in the others the machines take the volume at any moment.
 import type { Search } from "../search/search.js";
+import { importFiles } from "./backups.js";
 import { VOLUME_SITUATIONS } from "./situations.js";
-import { Stage } from "./stage.js";
+import { type Backup, Stage } from "./stage.js";
 import { SupervisedRun } from "./supervised-run.js";
 import { TakeoverRun } from "./takeovers.js";
 
@@ -26,26 +27,48 @@ export const search: Search = {
     "unfit-owner": { isSupervised: true, lastTrial: "unfitOwner" },
     "unfit-standby": { isSupervised: true, lastTrial: "unfitStandby" },
     "all-unfit": { isSupervised: true, lastTrial: "allUnfit" },
-    "sick-machine": { isSupervised: true, lastTrial: "sickMachine", hasHealthCheck: true },
+    "sick-machine": {
+      isSupervised: true,
+      lastTrial: "sickMachine",
+      hasHealthCheck: true,
+      sickness: "hangsLater",
+    },
+    "never-recovers": {
+      isSupervised: true,
+      lastTrial: "sickMachine",
+      hasHealthCheck: true,
+      sickness: "neverReady",
+    },
+    "flawed-starts": { isSupervised: true, lastTrial: "flawedStarts", hasStartTimeout: true },
+    "late-failure": { isSupervised: true, lastTrial: "flawedStarts", ownersFlaw: "endsBeforeReady" },
+    "flawed-then-unfit": { isSupervised: true, lastTrial: "flawedThenUnfit" },
+    "long-recovery": { isSupervised: true, lastTrial: "longRecovery", hasHealthCheck: true },
+    harmless: { isSupervised: true, lastTrial: "harmless" },
+    "taken-port": { isSupervised: true, lastTrial: "takenPort", sharesPort: false },
+    "shared-port": { isSupervised: true, lastTrial: "takenPort", sharesPort: true },
+    "hung-engine": { isSupervised: true, lastTrial: "hungEngine", hasCleanup: true },
+    imports: { isSupervised: true, isImported: true, mistypesAfterImport: true },
     "slow-start": { isSupervised: true, lastTrial: "slowStart", hasHealthCheck: true },
     unkillable: { isSupervised: true, lastTrial: "unkillable" },
-    mistyped: { isSupervised: true, lastTrial: "mistype", isUpgraded: false },
+    mistyped: { isSupervised: true, lastTrial: "mistype" },
     "moved-link": { isSupervised: true, lastTrial: "move" },
-    stopped: { isSupervised: true, lastTrial: "stop", isUpgraded: false, takesBackup: true },
+    stopped: { isSupervised: true, lastTrial: "stop", takesBackup: true },
     removal: { isSupervised: true, lastTrial: "remove" },
   },
   fullCampaign: 200,
   async run(seed) {
-    const stage = new Stage(seed);
+    const first = new Stage(seed);
+    const isImported = first.isSupervised && first.dice.decide("isImported", 0.15);
+    const stage = isImported ? new Stage(seed, await importOn(first), " after the import") : first;
     const { world, faults, survival, isSupervised } = stage;
-    const run = isSupervised ? new SupervisedRun(stage) : new TakeoverRun(stage);
+    const run = isSupervised ? new SupervisedRun(stage, { isImported }) : new TakeoverRun(stage);
     await world.run(
       () => run.all(),
       () => faults.whileForming(),
     );
     survival.check();
     if (run instanceof SupervisedRun && run.backup !== null) {
-      const restored = new Stage(seed, run.backup);
+      const restored = new Stage(seed, run.backup, " after the restore");
       const next = new SupervisedRun(restored);
       await restored.world.run(
         () => next.afterRestore(),
@@ -57,3 +80,14 @@ export const search: Search = {
     return { failure: null, reached: stage.reached };
   },
 };
+
+async function importOn(stage: Stage): Promise<Backup> {
+  let backup!: Backup;
+  await stage.world.run(
+    async () => {
+      backup = await importFiles(stage);
+    },
+    async () => {},
+  );
+  return backup;
+}

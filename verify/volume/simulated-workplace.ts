@@ -1,7 +1,7 @@
 // The mount, the keeper and the command of one term. The command and its keeper are processes of their own, so they go
 // on while the supervisor is paused. The command answers clients through the gate, and syncs only for a health check.
 import { Gate } from "../../src/volume/forward/gate.js";
-import type { Command, Settings, StartEvents, Workplace } from "../../src/volume/ownership/ports.js";
+import type { Command, RunEnd, Settings, StartEvents, Workplace } from "../../src/volume/ownership/ports.js";
 import type { Term } from "../../src/volume/ownership/term.js";
 import { QUICK_MS } from "../../src/volume/ownership/term-state.js";
 import { trace } from "../search/current-run.js";
@@ -18,10 +18,16 @@ export const ABANDON_MS = 4000;
 const STUCK_MS = 20_000;
 /** On a sick machine, a command hangs only when its start has long counted as a success. */
 export const SICK_AFTER_MS = QUICK_MS + 1000;
+/** A flawed start takes so long that its end is not a quick one. */
+export const FLAWED_START_MS = QUICK_MS + 2000;
+/** So long does an application go on answering after its cleanup has failed. */
+const SURVIVAL_MS = 30_000;
 /** It rests after so many, because a run may take minutes. */
 const MAX_ACTIONS = 60;
 const KILLED = 137;
+const NOT_RUNNABLE = 126;
 const PID = 4711;
+const NEVER = Number.POSITIVE_INFINITY;
 
 /** What all machines' commands have in common. */
 export interface Commands {
@@ -35,7 +41,10 @@ export interface Commands {
   startMs: number;
   /** An operator has been told that the command has stopped, and has not asked for its start. */
   isStopped: boolean;
+  /** Also those that fail at once. */
   readonly starts: { readonly at: number; readonly machine: number }[];
+  /** The machine of each term. */
+  readonly owners: number[];
 }
 
 export interface WorkplaceOptions {
@@ -63,9 +72,12 @@ interface Client {
 
 /** One run of the command. */
 interface Run {
+  readonly startedAt: number;
   readonly readyAt: number;
   hangsAt: number;
   isRunning: boolean;
+  /** Its cleanup has failed. */
+  survives: boolean;
   clients: readonly Client[];
 }
 
@@ -82,6 +94,10 @@ export class SimulatedWorkplace implements Workplace {
   /** Settles when the last command and its cleanup have ended. */
   #exited: Promise<unknown> = Promise.resolve();
   #isEnded = false;
+  /** How long the last command that became ready has needed for that. */
+  #lastStartMs = 0;
+  /** Whether a command of this term has been stopped for ill health. */
+  hasBeenUnhealthy = false;
   isReleased = false;
   /** A deploy has moved a link, so the command writes beside the volume from now on. */
   hasMoved = false;
@@ -114,13 +130,20 @@ export class SimulatedWorkplace implements Workplace {
     const { stage, commands, flaws, settings, clock } = this.#options;
     const { world, dice, reach } = stage;
     const now = world.time.now();
+    const flaw = flaws.ofStart;
     this.#noteStart();
+    if (flaws.preventsStart || flaw === "keeperHangs") return this.#failStart();
+    const neverReady = commands.isBroken || flaw === "neverReady" || flaw === "endsBeforeReady";
     const run: Run = {
-      readyAt: commands.isBroken ? Number.POSITIVE_INFINITY : now + commands.startMs,
-      hangsAt: flaws.isSick ? now + SICK_AFTER_MS : Number.POSITIVE_INFINITY,
+      startedAt: now,
+      readyAt: neverReady ? NEVER : now + (flaw === "endsOnceReady" ? FLAWED_START_MS : commands.startMs),
+      hangsAt: flaw === "hangsLater" ? now + SICK_AFTER_MS : NEVER,
       isRunning: true,
+      survives: false,
       clients: [],
     };
+    commands.running = this;
+    commands.latest = this;
     this.#run = run;
     void this.host.inThread(PID).then(onStart);
     const exited = new Promise<number>((resolve) => {
@@ -130,6 +153,7 @@ export class SimulatedWorkplace implements Workplace {
         void this.host.inThread(status).then(onExit);
         const onCleaned = (): void => {
           commands.running = null;
+          if (flaws.failsCleanup) void this.#surviveCleanup(run);
           resolve(status);
         };
         if (settings.cleanupTimeoutMs === 0) return onCleaned();
@@ -141,16 +165,51 @@ export class SimulatedWorkplace implements Workplace {
     const end = (status: number): void => void (run.isRunning && this.#endCommand!(status));
     this.#work(run).catch((error: Error) => run.isRunning && !this.#isOver && world.fail(error));
     if (commands.isBroken) world.time.after(5, () => end(1));
+    if (flaw === "endsBeforeReady") world.time.after(FLAWED_START_MS, () => end(1));
+    if (flaw === "endsOnceReady") world.time.after(FLAWED_START_MS + 2000, () => end(1));
     const ignoresSignal = dice.chance(0.3);
     return {
       ended: exited.then(async (status) => {
         await (this.hasUnkillableChild ? new Promise(() => {}) : this.#acting);
-        return this.host.inThread(status);
+        return this.host.inThread({ status, problem: null, isLeftBehind: run.survives });
       }),
-      probe: () => this.#probe(run).then(this.host.inThread),
+      probe: async () => {
+        const problem = await this.#probe(run).then(this.host.inThread);
+        if (problem === null && run.isRunning) this.#lastStartMs = run.readyAt - run.startedAt;
+        return problem;
+      },
       terminate: () => void (ignoresSignal || this.isHung || world.time.after(dice.below(300), () => end(0))),
       kill: () => end(KILLED),
     };
+  }
+
+  #failStart(): Command {
+    const end: RunEnd = { status: NOT_RUNNABLE, problem: "the machine has a flaw", isLeftBehind: false };
+    return {
+      ended: this.#options.flaws.preventsStart ? this.host.inThread(end) : new Promise(() => {}),
+      probe: async () => end.problem,
+      terminate() {},
+      kill() {},
+    };
+  }
+
+  /** The application goes on answering the clients that are still connected to it. */
+  async #surviveCleanup(run: Run): Promise<void> {
+    const { world } = this.#options.stage;
+    run.survives = true;
+    for (const end = world.time.now() + SURVIVAL_MS; world.time.now() < end; await world.sleep(500))
+      this.#answerClient(run);
+  }
+
+  /** Whether M20 allows the supervisor to stop this start now. A healthy start may only have waited for commits. */
+  get hasMissedStartLimit(): boolean {
+    const { stage, settings } = this.#options;
+    const { startedAt, readyAt } = this.#run!;
+    const now = stage.world.time.now();
+    const afterIllHealth = this.hasBeenUnhealthy ? settings.healthTimeoutMs! + 3 * this.#lastStartMs : NEVER;
+    const limitMs = Math.min(settings.startTimeoutMs ?? NEVER, afterIllHealth);
+    // Clocks drift, and a probe may just have failed when the command became ready.
+    return now - startedAt >= 0.95 * limitMs && (this.isHung || now < readyAt + 2000);
   }
 
   /** The command fails. */
@@ -169,6 +228,10 @@ export class SimulatedWorkplace implements Workplace {
   /** False as soon as the command has ended, even if its cleanup has not. */
   get isCommandRunning(): boolean {
     return this.#endCommand !== null;
+  }
+
+  get isReady(): boolean {
+    return this.isCommandRunning && this.#options.stage.world.time.now() >= this.#run!.readyAt;
   }
 
   /** Whether a client still waits for an answer that the supervisor has read. */
@@ -201,8 +264,6 @@ export class SimulatedWorkplace implements Workplace {
         ),
       );
     if (commands.isStopped) world.fail(new Error(`staysStopped: it starts on machine ${machine}`));
-    commands.running = this;
-    commands.latest = this;
     commands.starts.push({ at: world.time.now(), machine });
   }
 
@@ -271,7 +332,7 @@ export class SimulatedWorkplace implements Workplace {
         if (hasMoved || (isBeside && isGuarded))
           world.fail(new Error("noAnswerFromOutside: a client is told of a change beside the volume"));
         if (number !== client.arrived++) world.fail(new Error("keepsOrder: the gate skips or swaps answers"));
-        if (this.isReleased) reach("the last answers pass the gate after a release");
+        if (this.isReleased && !run.survives) reach("the last answers pass the gate after a release");
         else if (commands.latest !== this)
           world.fail(new Error("noStaleAnswer: a client gets an answer of a command that has been replaced"));
       });

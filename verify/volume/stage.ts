@@ -22,7 +22,6 @@ export class Stage {
   readonly reach: Reach = (situation) => void this.reached.add(situation);
   readonly dice: Dice;
   readonly isSupervised: boolean;
-  readonly isRestored: boolean;
   readonly world: DatabaseCluster;
   readonly faults: Faults;
   readonly sizes: VolumeSizes;
@@ -31,13 +30,11 @@ export class Stage {
   readonly hosts = new Map<number, Host>();
   onLaunch = (_host: Host): void => {};
 
-  /** With `backup`, it is the stage after a disaster, on new machines. */
-  constructor(seed: number, backup?: Backup) {
-    const suffix = backup === undefined ? "" : " after the restore";
+  /** With `backup`, it is the stage after an import or a disaster, on new machines. Each has its own `suffix`. */
+  constructor(seed: number, backup?: Backup, suffix = "") {
     const dice = streamOf(seed, `workload${suffix}`);
     this.dice = dice;
     this.isSupervised = backup !== undefined || dice.decide("isSupervised", 0.6);
-    this.isRestored = backup !== undefined;
     this.sizes = {
       batchBytes: dice.pick([2000, 10_000, 50_000]),
       cachedBytes: dice.pick([0, 10_000, 100_000]),

@@ -2,9 +2,7 @@
 // After the faults, a calm cluster must leave its owner alone (M7), replace a dead one in time, and outlive a release
 // whose command fails at once (M8).
 import assert from "node:assert/strict";
-import { concatBytes } from "../../src/base/bytes.js";
 import { SINCE } from "../../src/base/protocol-versions.js";
-import { withBackupStream } from "../../src/library/node/rewind/backup-stream.js";
 import { nullIfBusy } from "../../src/library/replica/calls/errors.js";
 import { answer } from "../../src/volume/fuse/answers.js";
 import { LeaseExpired } from "../../src/volume/ownership/lease.js";
@@ -13,6 +11,7 @@ import type { OwnerEvent, SupervisorPorts } from "../../src/volume/ownership/por
 import { Supervisor } from "../../src/volume/ownership/supervisor.js";
 import { OrderFailed, switchOver } from "../../src/volume/ownership/switchover.js";
 import { FAILURES_PER_TURN, QUICK_MS } from "../../src/volume/ownership/term-state.js";
+import { TOUCH_TIMEOUT_MS } from "../../src/volume/ownership/touch-guard.js";
 import { ROOT } from "../../src/volume/store/records.js";
 import { NEWEST_FORMAT } from "../../src/volume/store/schema.js";
 import { EpochLost } from "../../src/volume/store/tenure.js";
@@ -20,12 +19,14 @@ import type { Surroundings } from "../../src/volume/store/upgrade.js";
 import { untilMended } from "../database/machine-checks.js";
 import { injects, trace } from "../search/current-run.js";
 import { cutOff } from "../world/faults.js";
+import { saveBackup } from "./backups.js";
 import { DriftingClock } from "./drifting-clock.js";
-import { FlawedMachines, HEALTH_TIMEOUT_MS } from "./flawed-machines.js";
+import { FlawedMachines, HEALTH_TIMEOUT_MS, type Supervised } from "./flawed-machines.js";
 import { Kernel } from "./kernel.js";
 import type { Host } from "./machines.js";
 import { type Commands, SimulatedWorkplace } from "./simulated-workplace.js";
 import { type Backup, ROOMY_BYTES, type Stage } from "./stage.js";
+import { checkLastEnd, START_TIMEOUT_MS, startTrials } from "./start-trials.js";
 import { describeMount } from "./survival.js";
 
 const FAULTS = 5;
@@ -51,6 +52,7 @@ export class SupervisedRun {
     startMs: 0,
     isStopped: false,
     starts: [],
+    owners: [],
   };
   readonly #supervisors = new Map<Host, Supervisor>();
   readonly #ports = new Map<Host, SupervisorPorts>();
@@ -62,25 +64,35 @@ export class SupervisedRun {
   #mounted: SimulatedWorkplace | null = null;
   /** It is 0 unless the application runs in a container. */
   readonly #cleanupTimeoutMs: number;
-  readonly #hasHealthCheck: boolean;
+  readonly #supervised: Supervised;
   readonly #machines: FlawedMachines;
   /** The one that the volume has recorded, once a command has got it from there. */
   #hostname: string | null = null;
+  readonly #isImported: boolean;
   backup: Backup | null = null;
 
-  constructor(stage: Stage) {
+  constructor(stage: Stage, { isImported = false } = {}) {
     this.#stage = stage;
+    this.#isImported = isImported;
     this.#cleanupTimeoutMs = stage.dice.decide("hasCleanup", 0.3) ? CLEANUP_TIMEOUT_MS : 0;
-    this.#hasHealthCheck = stage.dice.decide("hasHealthCheck", 0.5);
-    this.#machines = new FlawedMachines({
+    this.#supervised = {
       stage,
       commands: this.#commands,
-      hasHealthCheck: this.#hasHealthCheck,
+      hasHealthCheck: stage.dice.decide("hasHealthCheck", 0.5),
+      hasCleanup: this.#cleanupTimeoutMs > 0,
+      startTimeoutMs: stage.dice.decide("hasStartTimeout", 0.5) ? START_TIMEOUT_MS : null,
+      sharesPort: stage.dice.decide("sharesPort", 0.3),
+      supervisorOn: (machine) => this.#supervisors.get(stage.hosts.get(machine)!)!,
       isUpgraded: () => !stage.world.ids.some((id) => this.#isOld(id)),
       untilRunning: (maxMs, otherwise) => this.#untilRunning(maxMs, otherwise),
       order: (via, give) => this.#order(via, give),
       switchOver: (via, to) => this.#switchOver(via, to),
-    });
+    };
+    this.#machines = new FlawedMachines(this.#supervised);
+    // An operator mistypes the path on one machine, or copies that mistake to the others.
+    if (isImported)
+      for (const id of stage.world.ids)
+        if (stage.dice.decide("mistypesAfterImport", 0.7)) this.#machines.mistypePathOf(id);
     stage.onLaunch = (host) => {
       const { process, replica } = host.life;
       const onFailure = (error: Error): void => {
@@ -102,6 +114,10 @@ export class SupervisedRun {
   async all(): Promise<void> {
     const { world, dice, faults } = this.#stage;
     await this.#untilRunning(20_000, "starts: no command runs on a new cluster");
+    if (this.#isImported) {
+      await world.sleep(TOUCH_TIMEOUT_MS + 3000);
+      await this.#mend();
+    }
     this.#mayFailMounts = true;
     const backupRound = dice.decide("takesBackup", 0.25) ? dice.below(FAULTS) : -1;
     const hasFlaws = dice.decide("hasFlaws", 0.5);
@@ -126,6 +142,7 @@ export class SupervisedRun {
       switchover: () => this.#switchesOver(),
       stopAll: () => this.#stopsTogether(),
       ...this.#machines.trials,
+      ...startTrials(this.#supervised, this.#machines),
     };
     await this.#untilRunning(20_000, "starts: the command does not keep running");
     this.#checkFormat();
@@ -149,21 +166,20 @@ export class SupervisedRun {
   }
 
   get #hasHadOldRelease(): boolean {
-    return this.#stage.world.site.settings.versions[0] < SINCE.volumeFormat2;
+    return this.#stage.world.site.settings.versions[0] < SINCE.volumeFormat3;
   }
 
   #isOld(machine: number): boolean {
-    return this.#stage.world.machine(machine).version < SINCE.volumeFormat2;
+    return this.#stage.world.machine(machine).version < SINCE.volumeFormat3;
   }
 
-  /** M11. The first owner uses its own name even if the volume cannot record that yet. */
-  #checkHostname({ hostname }: Surroundings, own: string, epoch: number): void {
-    const { world, reach, isRestored } = this.#stage;
-    if (epoch === 1 && this.#hasHadOldRelease) return;
+  /** M11. */
+  #checkHostname({ hostname }: Surroundings, own: string): void {
+    const { world, reach } = this.#stage;
     this.#hostname ??= hostname;
-    if (hostname !== this.#hostname || (hostname === null && !this.#hasHadOldRelease && !isRestored))
+    if (hostname === null || hostname !== this.#hostname)
       world.fail(new Error(`oneHostname: the command gets ${hostname}, and has had ${this.#hostname}`));
-    if (hostname !== null && hostname !== own) reach("the command has the host name of another machine");
+    if (hostname !== own) reach("the command has the host name of another machine");
   }
 
   /** The backup names an owner that has not released, and whose member may now be another machine, or none. */
@@ -184,18 +200,11 @@ export class SupervisedRun {
     const isStopped = dice.chance(0.3) && (await this.#machines.stop());
     const epoch = this.#mountedEpoch;
     const { synced } = workplace.program;
-    const { thread, database, life } = hosts.get(dice.pick(world.holders))!;
-    const saved = await thread
-      .call(() => database.catchUp())
-      .then(() => life.replica.snapshot())
-      .then(({ pieces }) =>
-        withBackupStream(pieces, "the backup", async ({ slot, state }) => {
-          const chunks: Uint8Array[] = [];
-          for await (const chunk of state) chunks.push(chunk);
-          return { slot, bytes: concatBytes(chunks) };
-        }),
-      )
-      .catch((error: unknown) => (life.process.isAlive && life.replica.isOpen ? nullIfBusy(error) : null));
+    const host = hosts.get(dice.pick(world.holders))!;
+    const { life } = host;
+    const saved = await saveBackup(host).catch((error: unknown) =>
+      life.process.isAlive && life.replica.isOpen ? nullIfBusy(error) : null,
+    );
     const { history, unanswered } = workplace.program;
     if (saved !== null && this.#mountedEpoch === epoch && this.#mounted === workplace) {
       this.backup = { ...saved, past: { history: [...history], unanswered, synced } };
@@ -382,6 +391,7 @@ export class SupervisedRun {
       "failsOver: no command runs ten seconds after the owner's death",
     );
     reach("a dead owner is replaced in time");
+    await checkLastEnd(this.#supervised, running!.host.life.id, "ownerLost");
   }
 
   async #outlivesRelease(): Promise<void> {
@@ -409,6 +419,7 @@ export class SupervisedRun {
 
   #supervise(host: Host): Promise<unknown> {
     const { world, dice, sizes } = this.#stage;
+    const { hasHealthCheck, startTimeoutMs, sharesPort } = this.#supervised;
     const flaws = this.#machines.of(host.life.id);
     const { volumePath, isMistyped } = flaws;
     const clock = new DriftingClock(host.thread, dice.pick(CLOCK_RATES));
@@ -417,6 +428,7 @@ export class SupervisedRun {
       USUAL_TIMEOUT_MS,
       USUAL_TIMEOUT_MS,
     ]);
+    const commands = this.#commands;
     let epoch = 0;
     let workplace: SimulatedWorkplace | null = null;
     this.#runs += 1;
@@ -426,7 +438,8 @@ export class SupervisedRun {
         failoverTimeoutMs,
         shutdownTimeoutMs: SHUTDOWN_TIMEOUT_MS,
         cleanupTimeoutMs: this.#cleanupTimeoutMs,
-        healthTimeoutMs: this.#hasHealthCheck ? HEALTH_TIMEOUT_MS : null,
+        healthTimeoutMs: hasHealthCheck ? HEALTH_TIMEOUT_MS : null,
+        startTimeoutMs,
         hostname,
         volumePath,
         isLone: false,
@@ -444,14 +457,26 @@ export class SupervisedRun {
       },
       suspendedMs: () => 0,
       problems: () => flaws.problemsAt(world.time.now()),
+      commandPorts: [
+        {
+          address: "127.0.0.1:3000",
+          key: sharesPort ? "the one machine" : hostname,
+          isInUse() {
+            const { running } = commands;
+            return host.inThread(
+              flaws.isPortTaken || (running !== null && (sharesPort || running.host === host)),
+            );
+          },
+        },
+      ],
       open: async (files, recorded) => {
         const term = supervisor.term!;
-        if (this.#mayFailMounts && dice.chance(0.2)) throw CANNOT_MOUNT;
+        if (flaws.ofStart === "mountFails" || (this.#mayFailMounts && dice.chance(0.2))) throw CANNOT_MOUNT;
         const kernel = new Kernel((request) => host.thread.call(() => answer(files, request)));
         this.#mountedEpoch = Math.max(this.#mountedEpoch, epoch);
         const found = await describeMount(kernel);
         if (this.#mountedEpoch > epoch) throw new Error("a later owner has mounted meanwhile");
-        this.#checkHostname(recorded, hostname, epoch);
+        this.#checkHostname(recorded, hostname);
         const program = this.#successorOn(kernel, found);
         const hasFiles = program.history[0]!.node(ROOT).entries.size > 0;
         workplace = new SimulatedWorkplace({
@@ -464,7 +489,7 @@ export class SupervisedRun {
           flaws,
           settings: ports.settings,
           isBeside: isMistyped,
-          isGuarded: hasFiles && recorded.path !== null,
+          isGuarded: hasFiles && (this.#isImported || recorded.path !== null),
         });
         this.#mounted = workplace;
         return workplace;
@@ -474,6 +499,11 @@ export class SupervisedRun {
         if ("cause" in event && this.#mountedEpoch <= epoch) this.#checkCause(host, event.cause);
         if (event.kind === "besideVolume" && !isMistyped && !workplace?.hasMoved)
           world.fail(new Error("leavesAlone: a command that uses the volume is said not to"));
+        const mayHandOver = isMistyped || flaws.freeBytes === 0 || flaws.isBeingRemoved;
+        if (event.kind === "handsOver" && workplace?.isCommandRunning && !mayHandOver && !workplace.hasMoved)
+          world.fail(new Error(`leavesAlone: a running command is moved, because ${event.reasons[0]!.text}`));
+        if (event.kind === "besideVolume" && this.#isImported && this.#mountedEpoch === 2)
+          this.#stage.reach("a mistyped volume is noticed at the first start after an import");
         this.#note(host, event, workplace);
         if (event.kind === "released" || event.kind === "gaveUp") workplace = null;
       },
@@ -511,6 +541,10 @@ export class SupervisedRun {
     if (event.kind === "tookOver" && event.waitMs > 0) reach("a successor waits for the lease to end");
     if (event.kind === "unhealthy" && !workplace?.isHung)
       world.fail(new Error("leavesAlone: a healthy command is stopped"));
+    if (event.kind === "unhealthy") workplace!.hasBeenUnhealthy = true;
+    if (event.kind === "slowStart" && !workplace?.hasMissedStartLimit)
+      world.fail(new Error("leavesAlone: a start is stopped within its limit"));
+    if (event.kind === "tookOver") this.#commands.owners.push(life.id);
     if (event.kind === "mountFailed") reach("a mount fails");
     if (event.kind === "gaveUp") reach("an owner gives up");
     if (event.kind === "gaveUp" && workplace?.holdsAnswers) reach("the gate holds back an answer for good");

@@ -9,6 +9,7 @@ import {
   type FromKeeper,
   NOT_FOUND,
   NOT_RUNNABLE,
+  notStarted,
   type Start,
   type ToKeeper,
 } from "./command/keeper-messages.js";
@@ -17,6 +18,8 @@ import { runCleanup, runHealthCheck } from "./command/shell-lines.js";
 import { removeDeadMounts } from "./mount/device.js";
 import { adoptOrphans, commandOf, Descendants, killTrees } from "./system/descendants.js";
 import { machineNow } from "./system/machine-clock.js";
+import { type BareMountPoint, removeMountPoint } from "./system/mount-point.js";
+import { isHelper } from "./system/own-children.js";
 import { withDirectory } from "./system/path-owners.js";
 import { PASSED_SIGNALS, statusOfSignal } from "./system/signals.js";
 
@@ -27,8 +30,8 @@ interface Run extends Start {
   /** Null once its first process has ended. */
   child: ChildProcess | null;
   isTerminating: boolean;
-  /** It is null until the cleanup has begun. */
-  cleaned: Promise<void> | null;
+  /** Resolves with whether the cleanup has succeeded. It is null until that has begun. */
+  cleaned: Promise<boolean> | null;
 }
 
 // Whoever kills all processes called node or synod must miss this one, or the command would live on.
@@ -39,10 +42,16 @@ for (const signal of ["SIGINT", "SIGTERM", ...PASSED_SIGNALS]) process.on(signal
 const clock = new NodeClock();
 const call = await openCLibrary();
 let run: Run | null = null;
-let volume = "";
+let mountPoint: BareMountPoint | null = null;
 let leaseEnd = 0;
 let timer: unknown;
 const descendants = new Descendants(call, commandOf(process.pid), () => run?.child?.pid);
+/** Also the orphans of a health check or a cleanup, which are no part of the command. */
+const orphans = new Descendants(
+  call,
+  ({ pid, parent }) => parent === process.pid && !isHelper(pid),
+  () => run?.child?.pid,
+);
 const hostnames = new HostnameSpace(call);
 adoptOrphans(call);
 
@@ -56,11 +65,11 @@ function start(given: Start): void {
   const { env, problem } = hostnames.prepare(given.hostname, given.launch.env);
   if (problem !== null) tell({ kind: "warning", text: problem, isLasting: true });
   if (machineNow(call) >= leaseEnd) {
-    tell({ kind: "ended", status: statusOfSignal("SIGKILL") });
+    tell(notStarted(statusOfSignal("SIGKILL"), null));
     return;
   }
   const onError = ({ code, message }: NodeJS.ErrnoException): void =>
-    tell({ kind: "ended", status: code === "ENOENT" ? NOT_FOUND : NOT_RUNNABLE, problem: message });
+    tell(notStarted(code === "ENOENT" ? NOT_FOUND : NOT_RUNNABLE, message));
   let child: ChildProcess;
   try {
     // The user changes before the program is looked for or loaded, so root never has the command's variables (M12).
@@ -72,7 +81,7 @@ function start(given: Start): void {
     const { code } = error as NodeJS.ErrnoException;
     const advice =
       code === "ENOTDIR" ? ": --chdir must be a directory, and cannot follow a link inside the volume" : "";
-    tell({ kind: "ended", status: NOT_RUNNABLE, problem: `${code} for ${file} in ${cwd}${advice}` });
+    tell(notStarted(NOT_RUNNABLE, `${code} for ${file} in ${cwd}${advice}`));
     return;
   }
   const own: Run = { ...given, launch: { ...given.launch, env }, child, isTerminating: false, cleaned: null };
@@ -81,7 +90,7 @@ function start(given: Start): void {
   child.on("error", onError);
   child.once("spawn", () => {
     tell({ kind: "started", pid: child.pid! });
-    keepFlushing(call, volume, over.signal).catch((error: unknown) => {
+    keepFlushing(call, mountPoint!.path, over.signal).catch((error: unknown) => {
       const text = `changes of mapped files are committed only when the command syncs them: ${messageOf(error)}`;
       tell({ kind: "warning", text, isLasting: true });
     });
@@ -94,7 +103,7 @@ function start(given: Start): void {
     if (own.isTerminating) await descendants.terminate(own.stopSignal);
     await end();
     over.abort();
-    tell({ kind: "ended", status });
+    tell({ kind: "ended", status, problem: null, isLeftBehind: (await own.cleaned) === false });
   });
 }
 
@@ -104,6 +113,7 @@ function kill(): void {
   if (run?.cleanup == null) return;
   run.cleaned ??= runCleanup(run.cleanup, { isDetached: false }).then((text) => {
     if (text !== null) tell({ kind: "warning", text, isLasting: false });
+    return text === null;
   });
 }
 
@@ -118,7 +128,11 @@ async function exit(): Promise<never> {
   killTrees(({ parent }) => parent === process.pid);
   // M21: a service manager could not start the next supervisor in a dead mount. A living one has unmounted.
   hostnames.returnToMachine();
-  removeDeadMounts(call, volume);
+  if (mountPoint !== null) {
+    removeDeadMounts(call, mountPoint.path);
+    // The supervisor has warned of a mount point that has to stay.
+    removeMountPoint(call, mountPoint);
+  }
   process.exit(0);
 }
 
@@ -132,7 +146,7 @@ function watchLease(): void {
 process.on("message", (message: ToKeeper) => {
   switch (message.kind) {
     case "mounted":
-      volume = message.path;
+      mountPoint = message.point;
       return;
     case "check":
       return void runHealthCheck(message.line, run!.launch, message.timeoutMs).then((problem) =>
@@ -153,6 +167,6 @@ process.on("message", (message: ToKeeper) => {
       return watchLease();
   }
 });
-process.on("SIGCHLD", () => descendants.reap());
+process.on("SIGCHLD", () => orphans.reap());
 process.on("disconnect", exit);
 if (!process.connected) await exit();

@@ -7,14 +7,17 @@ import type { CallC } from "../daemon/c-library.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { prepareLaunch } from "./command/launch.js";
 import { checkRunnable, checkUserCanRun } from "./command/runnable.js";
+import { runCleanup } from "./command/shell-lines.js";
 import { MountFailed } from "./mount/device.js";
 import { tryMount } from "./mount/mount.js";
 import { resolveMountPoint } from "./mount/volume-place.js";
 import type { RunPlan } from "./plan.js";
 import { Descendants, isAlive } from "./system/descendants.js";
-import { isOfSystem, realPlace } from "./system/places.js";
+import { removeMountPoint } from "./system/mount-point.js";
+import { isOfSystem, realPlace, statsOf } from "./system/places.js";
 
 const COMMAND_CHECK_MS = 5000;
+const CLEANUP_RETRY_MS = 30_000;
 const PROBE_MS = 3000;
 /** While nothing is wrong and the owner stays. Each probe costs both machines a handshake of TLS. */
 const CALM_PROBE_MS = 10_000;
@@ -23,17 +26,22 @@ export class MachineChecks {
   readonly #plan: RunPlan;
   readonly #call: CallC;
   readonly #clock: Clock;
+  readonly #warnOnce: (text: string) => void;
   #cannotRun: string | null = null;
   #relay: RelayProblems = { claim: null, unreachable: null, mismatch: null };
   #forwarder: Forwarder | null = null;
   /** The processes that have outlived their kill. */
   #stuck: readonly number[] = [];
+  #nextCleanupAt = Number.NEGATIVE_INFINITY;
+  /** A term must wait for it, or the cleanup could end the new container. */
+  cleaning: Promise<void> = Promise.resolve();
   cannotMount: string | null = null;
 
-  constructor(plan: RunPlan, call: CallC, clock: Clock) {
+  constructor(plan: RunPlan, call: CallC, clock: Clock, warnOnce: (text: string) => void) {
     this.#plan = plan;
     this.#call = call;
     this.#clock = clock;
+    this.#warnOnce = warnOnce;
   }
 
   readonly problems = (): MachineProblems => ({
@@ -65,6 +73,46 @@ export class MachineChecks {
     } catch (error) {
       if (!(error instanceof MountFailed)) throw error;
       this.cannotMount = error.message;
+    }
+  }
+
+  /** Call it regularly while this supervisor stands by, because a deploy may create the directory again. */
+  clearMountPoint(): void {
+    try {
+      if (statsOf(realPlace(this.#plan.volume)) === undefined) return;
+      const point = resolveMountPoint(this.#plan);
+      const obstacle = removeMountPoint(this.#call, point);
+      if (obstacle !== null)
+        this.#warnOnce(
+          `${point.path} stays as an empty directory while the volume is not mounted here, because ${obstacle}. ` +
+            "A job that mirrors it would then delete its copy: let such jobs run only where the volume is mounted",
+        );
+    } catch (error) {
+      if (!(error instanceof MountFailed || error instanceof UsageError)) throw error;
+      this.cannotMount = error.message;
+    }
+  }
+
+  /**
+   * Call it regularly while this supervisor stands by, and the command's port is taken. That may be by a container
+   * which has outlived its cleanup, and the machine would be unfit long after the engine has recovered (M15).
+   */
+  async retryCleanup(): Promise<void> {
+    if (this.#plan.cleanupLine === null || this.#cannotRun !== null) return;
+    if (this.#clock.now() < this.#nextCleanupAt) return;
+    this.#nextCleanupAt = this.#clock.now() + CLEANUP_RETRY_MS;
+    this.cleaning = this.#cleanUp();
+    await this.cleaning;
+  }
+
+  async #cleanUp(): Promise<void> {
+    try {
+      const { cleanup } = await prepareLaunch(this.#plan, realPlace(this.#plan.volume));
+      const problem = await runCleanup(cleanup!, { isDetached: true });
+      if (problem !== null) this.#warnOnce(problem);
+    } catch (error) {
+      if (!(error instanceof UsageError)) throw error;
+      this.#cannotRun = error.message;
     }
   }
 
@@ -110,7 +158,8 @@ export class MachineChecks {
   async #findCommandProblem(): Promise<string | null> {
     try {
       const volume = realPlace(this.#plan.volume);
-      const { launch } = await prepareLaunch(this.#plan, volume);
+      const { launch, warnings } = await prepareLaunch(this.#plan, volume);
+      for (const text of warnings) this.#warnOnce(text);
       await checkUserCanRun(launch, volume, checkRunnable(launch, volume));
       return null;
     } catch (error) {

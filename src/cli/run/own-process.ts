@@ -7,7 +7,7 @@ import type { AllSettings } from "../daemon/settings.js";
 import { directoryOf } from "./command/launch.js";
 import { STANDARD_DATA_DIR } from "./settings.js";
 import { isRoot } from "./system/path-owners.js";
-import { isInside, pathOutside } from "./system/places.js";
+import { pathOutside } from "./system/places.js";
 
 const F_SETFD = 2;
 const FD_CLOEXEC = 1;
@@ -46,8 +46,7 @@ export function closeDescriptorsOnExec(call: CallC): void {
  * A working directory in the volume may be a dead mount, in which no thread or process can start (M21). So this process
  * leaves it, and returns settings that no longer depend on it.
  */
-export function leaveVolume(settings: AllSettings, env: NodeJS.ProcessEnv, volume: string): AllSettings {
-  if (!isInside(".", volume)) return settings;
+export function leaveVolume(settings: AllSettings, env: NodeJS.ProcessEnv): AllSettings {
   const absolute = new Map(settings);
   if (!settings.has("data-dir")) absolute.set("data-dir", { text: STANDARD_DATA_DIR, source: "--data-dir" });
   for (const [name, given] of absolute)

@@ -1,6 +1,5 @@
 // Checks the settings of `synod run`, and turns them into options. It changes nothing on the machine.
 import { isIP } from "node:net";
-import { resolve } from "node:path";
 import { type HostPort, hostPortText, isLoopback, parseHostPort } from "../../base/host-port.js";
 import type { DatabaseOptions } from "../../database/program/api.js";
 import type { Forward } from "../../volume/forward/forwarder.js";
@@ -14,17 +13,17 @@ import { UsageError } from "../failures.js";
 import { splitList } from "../format/lists.js";
 import { type HealthCheck, healthCheckIn } from "./command/health-check.js";
 import type { Launch } from "./command/keeper-messages.js";
-import { directoryOf, type LaunchPlan, planLaunch } from "./command/launch.js";
+import { type LaunchPlan, planLaunch } from "./command/launch.js";
 import { RUN_SETTINGS } from "./settings.js";
 import type { User } from "./system/path-owners.js";
 import { canRedirect, canWrite, isRoot, objectionToLinks, only } from "./system/path-owners.js";
-import { checkPlaces, OWN_FOLDER, realPlace, statsOf, stepsTo } from "./system/places.js";
+import { checkPlaces, OWN_FOLDER, realPlace, statsOf, stepsTo, volumePathOf } from "./system/places.js";
 import { stopSignalIn } from "./system/signals.js";
 
 /** An election takes up to about a second, and must not cost the owner its lease. */
 const MIN_FAILOVER_TIMEOUT_MS = 1000;
-/** A check runs each second. */
-const MIN_HEALTH_TIMEOUT_MS = 1000;
+/** For health checks and starts, which take a good part of that even when all is well. */
+const MIN_COMMAND_TIMEOUT_MS = 1000;
 const FORWARD_EXAMPLE = "0.0.0.0:8080=127.0.0.1:3000";
 /** Linux allows 64 bytes. */
 const HOSTNAME = /^(?=.{1,64}$)\w[\w-]*(?:\.[\w-]+)*$/;
@@ -35,6 +34,8 @@ export interface RunPlan extends LaunchPlan {
   readonly database: DatabaseOptions;
   /** Absolute, but with its links. */
   readonly volume: string;
+  /** Whether the supervisor was started with its working directory in the volume. */
+  readonly hasStartedInVolume: boolean;
   /** Throws `UsageError` if the volume must not be mounted at this path. */
   checkPlaces(path: string): void;
   readonly forwards: readonly Forward[];
@@ -43,6 +44,8 @@ export interface RunPlan extends LaunchPlan {
   readonly hostname: string | null;
   readonly healthCheck: HealthCheck | null;
   readonly healthTimeoutMs: number;
+  /** Null unless it is given. */
+  readonly startTimeoutMs: number | null;
   readonly stopSignal: NodeJS.Signals;
   readonly failoverTimeoutMs: number;
   readonly shutdownTimeoutMs: number;
@@ -54,8 +57,17 @@ export interface RunPlan extends LaunchPlan {
   readonly warnings: readonly string[];
 }
 
-/** `env` is what the supervisor has inherited. Throws `UsageError` or `CommandFailed`. */
-export function planRun(settings: AllSettings, words: readonly string[], env: Launch["env"]): RunPlan {
+/** What the supervisor's process had when it started. */
+export interface Inherited extends Pick<RunPlan, "hasStartedInVolume"> {
+  readonly env: Launch["env"];
+}
+
+/** Throws `UsageError` or `CommandFailed`. */
+export function planRun(
+  settings: AllSettings,
+  words: readonly string[],
+  { env, hasStartedInVolume }: Inherited,
+): RunPlan {
   const get = (name: string): Given => orStandard(settings, name, RUN_SETTINGS);
   const warnings = strayWarnings(process.env, "synod run", RUN_SETTINGS);
   if (words.length === 0 || words[0] === "")
@@ -80,6 +92,11 @@ export function planRun(settings: AllSettings, words: readonly string[], env: La
   const healthCheck = settings.get("health-check");
   if (healthCheck === undefined && settings.has("health-timeout"))
     throw new UsageError(`${get("health-timeout").source} would not be used: give --health-check`);
+  const startTimeout = settings.get("start-timeout");
+  if (startTimeout !== undefined && healthCheck === undefined && forwards.length === 0)
+    throw new UsageError(
+      `${startTimeout.source} would not be used: give --health-check or --forward, which tell when the command is ready`,
+    );
   const launchPlan = planLaunch(words, env, settings, warnings);
   const { user } = launchPlan.launch;
   checkPlacesOfRoot(database, user, warnings);
@@ -87,12 +104,14 @@ export function planRun(settings: AllSettings, words: readonly string[], env: La
     ...launchPlan,
     database,
     volume,
+    hasStartedInVolume,
     checkPlaces: (path) => checkPlaces(path, settings, database),
     forwards,
     keepsClientAddress: keepsClientAddress(settings.get("keep-client-address"), forwards),
     hostname: hostnameIn(settings.get("hostname")),
     healthCheck: healthCheck === undefined ? null : healthCheckIn(healthCheck, forwards),
-    healthTimeoutMs: millisecondsIn(get("health-timeout"), MIN_HEALTH_TIMEOUT_MS),
+    healthTimeoutMs: millisecondsIn(get("health-timeout"), MIN_COMMAND_TIMEOUT_MS),
+    startTimeoutMs: startTimeout === undefined ? null : millisecondsIn(startTimeout, MIN_COMMAND_TIMEOUT_MS),
     stopSignal: stopSignalIn(get("stop-signal")),
     failoverTimeoutMs: millisecondsIn(get("failover-timeout"), MIN_FAILOVER_TIMEOUT_MS),
     shutdownTimeoutMs: millisecondsIn(get("shutdown-timeout"), 0),
@@ -102,12 +121,6 @@ export function planRun(settings: AllSettings, words: readonly string[], env: La
     tls: tlsOf(settings, admin?.url ?? PLAIN_URL, "--listen-admin-urls"),
     warnings,
   };
-}
-
-/** A relative path keeps the links of `$PWD`, unless it leads elsewhere that way, as `..` may. */
-function volumePathOf(text: string, env: Launch["env"]): string {
-  const logical = resolve(directoryOf(undefined, env), text);
-  return realPlace(logical) === realPlace(text) ? logical : realPlace(text);
 }
 
 /** M12: what root writes to or runs must be beyond the reach of the command's user. */

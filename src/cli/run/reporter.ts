@@ -79,7 +79,7 @@ export class Reporter {
     this.#reasons = [...reasons.keys()];
 
     const isFailing = ((term ?? tenure)?.failures ?? 0) >= FAILURES_PER_TURN;
-    const how = `within ${QUICK_MS / 1000} s of its start${hasHealthCheck ? ", or failing its health check" : ""}`;
+    const how = `before it has been ready for ${QUICK_MS / 1000} s${hasHealthCheck ? ", or failing its health check" : ""}`;
     const text = `the command keeps ending ${how}: look at its output, on the machines that have run it`;
     this.alarm("failures", isFailing ? text : null);
 
@@ -103,8 +103,10 @@ export class Reporter {
 }
 
 function isTrouble(event: OwnerEvent): boolean {
-  if (event.kind === "ended") return event.failures > 0 && event.status !== 0;
-  return ["gaveUp", "unhealthy", "besideVolume", "moved", "stuck", "handsOver"].includes(event.kind);
+  if (event.kind === "ended") return event.hasFailed;
+  return ["gaveUp", "unhealthy", "slowStart", "besideVolume", "moved", "leftBehind", "handsOver"].includes(
+    event.kind,
+  );
 }
 
 function textOf(
@@ -123,12 +125,20 @@ function textOf(
       return `the command has ended with status ${event.status}`;
     case "unhealthy":
       return `the command is being stopped, because its health check keeps failing: ${event.problem}`;
+    case "slowStart":
+      return (
+        `the command is being stopped, because it is not ready after ${durationText(event.limitMs)} (${event.problem}): ` +
+        "if it needs longer, raise --start-timeout, or lift the limit after ill health with start-command"
+      );
     case "besideVolume":
       return `the command is being stopped, because it answers clients without using the volume, which it has used as ${event.recordedPath}: ${TOUCH_ADVICE}`;
     case "moved":
       return "the command is being stopped, because a link or a folder in the path of the volume has changed";
-    case "stuck":
-      return "the command cannot be started or killed, so the volume is unmounted and released without it";
+    case "leftBehind":
+      return (
+        "a part of the command may still run, since it cannot be killed, --cleanup has failed, or its port is still open: " +
+        "its connections are reset, and the volume is unmounted and released without it"
+      );
     case "handsOver":
       return `this replica hands the volume to replica ${event.successor}, because ${event.reasons[0]!.text}`;
     case "released":

@@ -37,7 +37,7 @@ import { planRun, type RunPlan } from "./plan.js";
 import { addVolumeMetrics, Reporter } from "./reporter.js";
 import { portsOf } from "./supervisor-ports.js";
 import { RoutedClientAddresses } from "./system/client-addresses.js";
-import { hidesFiles, notEmpty, realPlace } from "./system/places.js";
+import { hidesFiles, isInside, notEmpty, realPlace } from "./system/places.js";
 import { passSignalsOn, statusOfSignal } from "./system/signals.js";
 import { connectionsPerPort, socketControlWith } from "./system/sockets.js";
 import type { KeptWorkplace } from "./workplace.js";
@@ -66,31 +66,48 @@ async function prepare(given: AllSettings, words: readonly string[]): Promise<Pr
       "synod run needs FUSE on Linux for x86-64 or Arm64: run it in such a virtual machine or container",
     );
   passSignalsOn((name) => workplace?.signal(name));
-  const inherited = { ...process.env };
+  const env = { ...process.env };
   if (!given.get("volume")?.text)
     throw new UsageError("--volume is missing: name the directory in which the program keeps its files");
   const volume = realPlace(given.get("volume")!.text);
-  const settings = leaveVolume(given, inherited, volume);
+  const hasStartedInVolume = isInside(".", volume);
+  const settings = hasStartedInVolume ? leaveVolume(given, env) : given;
   useSystemPath(volume);
-  const plan = planRun(settings, words, inherited);
+  const plan = planRun(settings, words, { env, hasStartedInVolume });
   const call = await openCLibrary().catch((error: unknown) => {
     throw new CommandFailed(
       `synod run needs the optional package ffi-rs (${messageOf(error)}): reinstall Synod without --omit=optional`,
     );
   });
   closeDescriptorsOnExec(call);
-  const { launch, cleanup } = await prepareLaunch(plan, volume);
-  checkRunnable(launch, volume);
-  tryMount(call, resolveMountPoint(plan));
   const { dataDir, discover } = plan.database;
+  const knownMembers = (await peekInto(dataDir))?.identity?.cluster?.members.length ?? 0;
+  const isMember = discover !== undefined && knownMembers >= leastVotersOf(plan);
+  const cleanup = await checkLaunch(plan, volume, isMember);
+  tryMount(call, resolveMountPoint(plan));
   refuseUnfinishedImport(dataDir);
-  if (discover === undefined && ((await peekInto(dataDir))?.identity?.cluster?.members.length ?? 0) > 1)
+  if (discover === undefined && knownMembers > 1)
     throw new CommandFailed(
       `${dataDir} belongs to a cluster: give --discover and the other settings that it had before`,
     );
   if (hidesFiles(volume) && !(await hasData(dataDir))) throw notEmpty(volume, dataDir);
   leaveLogBlocking(call);
   return { ...plan, call, cleanup, settings };
+}
+
+/**
+ * Resolves with the cleanup, if there is one and its variables can be read. The cluster needs a member's vote even
+ * while the application is being installed there, so a member goes on, and `MachineChecks` finds it unfit (M18).
+ */
+async function checkLaunch(plan: RunPlan, volume: string, isMember: boolean): Promise<Launch | null> {
+  let prepared: Awaited<ReturnType<typeof prepareLaunch>> | undefined;
+  try {
+    prepared = await prepareLaunch(plan, volume);
+    checkRunnable(prepared.launch, volume);
+  } catch (error) {
+    if (!isMember || !(error instanceof UsageError || error instanceof CommandFailed)) throw error;
+  }
+  return prepared?.cleanup ?? null;
 }
 
 async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
@@ -122,6 +139,8 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   // An engine may have restarted its container with the machine. If it is not up yet, the replica is needed anyway.
   const problem = plan.cleanup && (await runCleanup(plan.cleanup, { isDetached: true }));
   if (problem !== null) logger.warn({}, problem);
+  if (plan.cleanup === null && plan.cleanupLine !== null)
+    logger.warn({}, "--cleanup has not run yet, because the command's variables or directory cannot be read");
   const database = openSupervisedDatabase(
     { ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics },
     checksumModule,
@@ -135,8 +154,9 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     supervised.isStopping = true;
     forwarder.stopListening();
   });
-  const checks = new MachineChecks(plan, call, clock);
+  const checks = new MachineChecks(plan, call, clock, reporter.warnOnce);
   const untilReady = async (): Promise<void> => {
+    checks.clearMountPoint();
     await openAdminPorts(supervised, plan, plan.settings, daemon);
     await checks.checkCommand();
     await database.ready();
@@ -166,7 +186,7 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     supervised.supervisor = supervisor;
     forwarder.serve(supervisor, ports.peers);
     const watching = [
-      keepReporting(plan, supervisor, checks, reporter, forwarder),
+      keepReporting(plan, supervisor, checks, reporter),
       checks.watchCommand(),
       checks.watchRelay(forwarder),
     ];
@@ -184,14 +204,17 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   }
 }
 
+function leastVotersOf(plan: RunPlan): number {
+  return Math.min(2, plan.database.discover?.size ?? 1);
+}
+
 /** After an import or a restore, one disk is a majority until another replica has copied the volume. */
 async function untilReplicated(
   database: ReplicatedDatabase,
   plan: RunPlan,
   reporter: Reporter,
 ): Promise<void> {
-  const leastVoters = Math.min(2, plan.database.discover?.size ?? 1);
-  while (database.members().filter(({ isVoter }) => isVoter).length < leastVoters) {
+  while (database.members().filter(({ isVoter }) => isVoter).length < leastVotersOf(plan)) {
     reporter.warnRarely(
       "the command waits until a second replica has copied the volume: start the others, or give --cluster-size 1",
     );
@@ -216,16 +239,16 @@ async function keepReporting(
   supervisor: Supervisor,
   checks: MachineChecks,
   reporter: Reporter,
-  forwarder: Forwarder,
 ): Promise<never> {
   for (; ; await sleep(clock, CHECK_MS)) {
     checks.recheckStuck();
     if (supervisor.term === null) {
       checks.recheckMount();
+      checks.clearMountPoint();
       reporter.checkHiddenFiles();
+      if (supervisor.isPortTaken) await checks.retryCleanup();
     }
     reporter.check(supervisor, plan.healthCheck !== null);
     reporter.alarm("forwards", checks.forwardMismatch);
-    reporter.alarm("firewall", forwarder.firewallAlarm);
   }
 }

@@ -32,13 +32,18 @@ export const RUN_SETTINGS: readonly Setting[] = [
   setting(
     "health-check",
     "url|line",
-    "a URL that must answer with 2xx or 3xx, or a shell line that must succeed; clients wait until it has",
+    "a URL that must answer with 2xx, 3xx, 401, 403 or 429, or a shell line that must succeed; clients wait until it has",
   ),
   setting(
     "health-timeout",
     "duration",
     "restart the command when --health-check has failed for so long",
     "30s",
+  ),
+  setting(
+    "start-timeout",
+    "duration",
+    "stop a command that is not ready after so long, as a failure; allow for migrations and recovery (default: no limit)",
   ),
   setting("stop-signal", "signal", "the signal that asks the command to end", "SIGTERM"),
   setting(

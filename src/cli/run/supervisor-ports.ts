@@ -12,6 +12,7 @@ import { connectionTo } from "../../volume/store/database-connection.js";
 import { diskOf } from "../../volume/store/disk-space.js";
 import { ROOT } from "../../volume/store/records.js";
 import type { CallC } from "../daemon/c-library.js";
+import { commandPortsOf } from "./command/command-ports.js";
 import { CLEANUP_TIMEOUT_MS } from "./command/shell-lines.js";
 import type { MachineChecks } from "./machine-checks.js";
 import { resolveMountPoint } from "./mount/volume-place.js";
@@ -42,6 +43,7 @@ export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
       shutdownTimeoutMs,
       cleanupTimeoutMs: plan.cleanupLine === null ? 0 : CLEANUP_TIMEOUT_MS,
       healthTimeoutMs: plan.healthCheck === null ? null : healthTimeoutMs,
+      startTimeoutMs: plan.startTimeoutMs,
       hostname: plan.hostname ?? hostname(),
       volumePath: plan.volume,
       isLone: plan.database.discover === undefined,
@@ -56,7 +58,9 @@ export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
     disk: diskOf(plan.database.dataDir, clock),
     suspendedMs: suspensionOf(call),
     problems: checks.problems,
+    commandPorts: commandPortsOf(plan.forwards),
     async open(files, recorded, giveUp) {
+      await checks.cleaning;
       reporter.checkHiddenFiles();
       const root = await files.contents.attributes(ROOT);
       if (launch.user && !canWrite(root, only(launch.user)))

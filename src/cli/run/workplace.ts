@@ -4,11 +4,11 @@ import { fileURLToPath } from "node:url";
 import type { Clock } from "../../base/clock.js";
 import { hostPortText } from "../../base/host-port.js";
 import { messageOf } from "../../base/thrown.js";
-import { inTime } from "../../base/wait.js";
+import { inTime, sleep } from "../../base/wait.js";
 import type { FileSystem } from "../../volume/files/file-system.js";
 import { isListening } from "../../volume/forward/target.js";
 import type { Observer } from "../../volume/fuse/answers.js";
-import type { Command, StartEvents, Workplace } from "../../volume/ownership/ports.js";
+import type { Command, RunEnd, StartEvents, Workplace } from "../../volume/ownership/ports.js";
 import type { CallC } from "../daemon/c-library.js";
 import { UsageError } from "../failures.js";
 import { askUrl } from "./command/health-check.js";
@@ -16,6 +16,7 @@ import {
   type FromKeeper,
   type Launch,
   NOT_RUNNABLE,
+  notStarted,
   type Start,
   type ToKeeper,
 } from "./command/keeper-messages.js";
@@ -41,6 +42,8 @@ import { statusOfSignal } from "./system/signals.js";
 const KEEPER = fileURLToPath(new URL("keeper.js", import.meta.url));
 /** Beside its cleanup, a keeper has this long to end by itself. What is then killed has as long again. */
 const KEEPER_EXIT_MS = 2000;
+/** An engine may close the port of a container a moment after that has ended. */
+const PORT_CLOSING_MS = 1000;
 
 export interface WorkplaceOptions
   extends LaunchPlan,
@@ -119,7 +122,7 @@ export class KeptWorkplace implements Workplace {
         ),
       );
     });
-    this.#tell({ kind: "mounted", path: this.#path });
+    this.#tell({ kind: "mounted", point: { path: this.#path, neededFor: mountPoint.neededFor } });
     process.prependListener("exit", this.#endNow);
   }
 
@@ -137,19 +140,24 @@ export class KeptWorkplace implements Workplace {
     const { stopSignal, warn } = this.#options;
     let hasEnded = false;
     let isStopped = false;
-    const ended = new Promise<number>((resolve) => {
+    let hasStarted = false;
+    const ended = new Promise<RunEnd>((resolve) => {
       this.#onMessage = (message) => {
+        hasStarted ||= message.kind === "started";
         if (message.kind === "started") return onStart(message.pid);
         if (message.kind === "exited") return onExit(message.status);
         hasEnded = true;
-        if (message.problem !== undefined) warn(`the command cannot be started: ${message.problem}`);
-        resolve(message.status);
+        if (message.problem !== null) warn(`the command cannot be started: ${message.problem}`);
+        resolve(message);
       };
-    });
+    }).then(async ({ status, problem, isLeftBehind }) => ({
+      status,
+      problem,
+      isLeftBehind: isLeftBehind || (hasStarted && (await this.#isStillListening())),
+    }));
     const begin = (start: Start | string): void => {
-      if (typeof start === "string") this.#onMessage({ kind: "ended", status: NOT_RUNNABLE, problem: start });
-      else if (isStopped || this.#isEnded)
-        this.#onMessage({ kind: "ended", status: statusOfSignal(stopSignal) });
+      if (typeof start === "string") this.#onMessage(notStarted(NOT_RUNNABLE, start));
+      else if (isStopped || this.#isEnded) this.#onMessage(notStarted(statusOfSignal(stopSignal), null));
       else {
         this.#isStarting = true;
         this.#cleanup = start.cleanup;
@@ -218,6 +226,8 @@ export class KeptWorkplace implements Workplace {
       // What the cleanup ends may still have the command's port.
       const problem =
         (cleanup && (await runCleanup(cleanup, { isDetached: true }))) ?? (await this.#findOtherListener());
+      // A cleanup may have left orphans to this process.
+      if (cleanup !== null) this.#adopted.reap();
       return problem ?? { launch, cleanup, hostname, stopSignal };
     } catch (error) {
       if (error instanceof UsageError) return error.message;
@@ -226,10 +236,10 @@ export class KeptWorkplace implements Workplace {
   }
 
   async #probe(): Promise<string | null> {
-    const { clock, forwards, healthCheck, healthTimeoutMs } = this.#options;
+    const { clock, forwards, healthCheck, healthTimeoutMs, warnOnce } = this.#options;
     // So a single check that gets lost does not cost the command its life.
     const timeoutMs = Math.floor(healthTimeoutMs / 2);
-    if (healthCheck?.kind === "url") return askUrl(healthCheck.url, timeoutMs);
+    if (healthCheck?.kind === "url") return askUrl(healthCheck.url, timeoutMs, warnOnce);
     if (healthCheck?.kind === "line") {
       const checked = new Promise<{ readonly problem: string | null }>((resolve) => {
         this.#onChecked = (problem) => resolve({ problem });
@@ -247,16 +257,24 @@ export class KeptWorkplace implements Workplace {
       : `does not listen at ${hostPortText(target)}`;
   }
 
+  /** An open port gives away a container that has no `--cleanup`, or whose cleanup hides its failure (M15). */
+  async #isStillListening(): Promise<boolean> {
+    if ((await this.#findOtherListener()) === null) return false;
+    await sleep(this.#options.clock, PORT_CLOSING_MS);
+    return (await this.#findOtherListener()) !== null;
+  }
+
   /** Clients would reach that program instead of the command, and be told of changes that are not in the volume. */
   async #findOtherListener(): Promise<string | null> {
-    for (const { target } of this.#options.forwards) {
-      if (!(await isListening(target))) continue;
-      return (
-        `another process listens at ${hostPortText(target)}, where --forward expects the command: ` +
-        "stop it, as it may be an earlier copy of the program. Its writes since an import are not in the volume"
-      );
-    }
-    return null;
+    const { forwards } = this.#options;
+    // Side by side, because an address without a container takes seconds to fail.
+    const areTaken = await Promise.all(forwards.map(({ target }) => isListening(target)));
+    const taken = forwards[areTaken.indexOf(true)];
+    if (taken === undefined) return null;
+    return (
+      `another process listens at ${hostPortText(taken.target)}, where --forward expects the command: ` +
+      "stop it, as it may be an earlier copy of the program. Its writes since an import are not in the volume"
+    );
   }
 
   #tell(message: ToKeeper): void {

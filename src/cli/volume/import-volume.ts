@@ -27,7 +27,7 @@ import { NotAVolume } from "../../volume/store/schema.js";
 import { openCLibrary } from "../daemon/c-library.js";
 import { CommandFailed, explained } from "../failures.js";
 import { markedAsImporting, refuseUnfinishedImport } from "../run/import-mark.js";
-import { moveAside } from "../run/system/places.js";
+import { moveAside, volumePathOf } from "../run/system/places.js";
 import { hasData } from "../stored/data-dir-failure.js";
 import { extendedAttributesWith } from "./extended-attributes.js";
 import { writerIn } from "./open-files.js";
@@ -68,7 +68,7 @@ export async function importVolume(directory: string, dataDir: string): Promise<
   let isOwn = false;
   const copied = await markedAsImporting(dataDir, () => {
     isOwn = true;
-    return importAsRestored(source, dataDir);
+    return importAsRestored(source, volumePathOf(directory, process.env), dataDir);
   }).catch((error: unknown) => {
     // Unless another process had the directory first, the next attempt is to find it as it was.
     for (const name of isOwn ? readdirSync(dataDir) : [])
@@ -87,7 +87,7 @@ export async function importVolume(directory: string, dataDir: string): Promise<
  * The files go into a database of their own, whose backup is then restored. So the new replica waits until the others
  * have answered, as every restored one does, and cannot replace newer files of a machine that is away (M19).
  */
-async function importAsRestored(source: string, dataDir: string): Promise<Imported> {
+async function importAsRestored(source: string, path: string, dataDir: string): Promise<Imported> {
   const attributes = await extendedAttributes();
   const work = join(dataDir, IMPORT_FOLDER);
   const backup = join(work, "backup");
@@ -100,7 +100,7 @@ async function importAsRestored(source: string, dataDir: string): Promise<Import
     const giveUp = (cause: unknown): void => over.abort(cause);
     const ports = { connection, clock, signal, giveUp, sizes: VOLUME_SIZES, disk: diskOf(dataDir, clock) };
     const result = await untilCanceled(
-      importFiles(ports, { directory: source, hostname: hostname(), attributes }),
+      importFiles(ports, { directory: source, path, hostname: hostname(), attributes }),
       signal,
     ).finally(() => over.abort());
     await writeFile(backup, (await database.snapshot()).pieces);
@@ -156,7 +156,7 @@ async function extendedAttributes(): Promise<ExtendedAttributes> {
   }
 }
 
-function printDropped({ dropped, narrowed }: Imported): void {
+function printDropped({ dropped, narrowed, outwardLinks }: Imported): void {
   const listed = ({ count, paths }: Affected): string =>
     `${paths.join(", ")}${count > paths.length ? ` and ${count - paths.length} more` : ""}`;
   for (const [name, affected] of dropped)
@@ -166,5 +166,9 @@ function printDropped({ dropped, narrowed }: Imported): void {
   if (narrowed.count > 0)
     console.error(
       `Warning: so that nobody gains access without their ACL, the group or others have lost permissions on ${listed(narrowed)}`,
+    );
+  for (const { path, target } of outwardLinks)
+    console.error(
+      `Warning: the link ${path} leads out of the directory, to ${target}, and the files there are not replicated: put them in place of the link, or provide them on every machine`,
     );
 }

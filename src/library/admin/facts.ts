@@ -20,6 +20,32 @@ export interface Reason {
   readonly text: string;
 }
 
+/** How, when and where the command of a volume has ended. Volumes store it, so its meaning must stay. */
+export interface CommandEnd {
+  readonly cause:
+    | "notStarted"
+    /** Nobody has asked it to end, and it has not been ready yet. */
+    | "beforeReady"
+    | "itself"
+    | "operator"
+    | "handover"
+    | "slowStart"
+    | "unhealthy"
+    | "besideVolume"
+    | "moved"
+    /** The time is that at which a successor has found this out. */
+    | "ownerLost";
+  /** Null if the owner was lost. */
+  readonly status: number | null;
+  /** Why it could not be started, or why its last check has failed. */
+  readonly problem: string | null;
+  /** Whether something of it has outlived its kill or its cleanup. */
+  readonly isLeftBehind: boolean;
+  /** In milliseconds since 1970. */
+  readonly at: number;
+  readonly member: MemberName;
+}
+
 /** What the supervisor of a volume says about its command. It travels between releases too. */
 export interface CommandReport {
   /** An owner is `starting` while it waits for its predecessor's lease to end, and until its command is ready. */
@@ -34,6 +60,8 @@ export interface CommandReport {
   readonly health?: { readonly problem: string | null };
   readonly againstOwning?: readonly Reason[];
   readonly againstServing?: readonly Reason[];
+  /** Release 0.9.0 lacks it. */
+  readonly lastEnd?: CommandEnd;
 }
 
 export interface MemberName {

@@ -2,7 +2,7 @@
 
 import { durationText } from "../../base/duration-text.js";
 import { printableLine } from "../../base/printable.js";
-import type { Activity, MemberName, MemberOverview, Overview } from "./facts.js";
+import type { Activity, CommandEnd, MemberName, MemberOverview, Overview } from "./facts.js";
 
 export interface TextTable {
   readonly columns: readonly string[];
@@ -50,6 +50,7 @@ export function commandTexts({ members }: Overview): string[] {
   });
   return [
     ...(texts.length > 0 ? texts : ["No replica that answers runs the command."]),
+    ...lastEndText(members),
     ...unfitText(
       "Unfit to own the volume",
       members.filter(({ command }) => command?.againstOwning?.length),
@@ -58,6 +59,34 @@ export function commandTexts({ members }: Overview): string[] {
       "Unable to serve clients",
       members.filter(({ command }) => command?.againstServing?.length),
     ),
+  ];
+}
+
+const END_TEXTS: Readonly<Record<CommandEnd["cause"], string>> = {
+  notStarted: "it could not be started",
+  beforeReady: "it ended before it was ready",
+  itself: "it ended by itself",
+  operator: "an operator stopped it",
+  handover: "it was stopped for a handover",
+  slowStart: "it was stopped because it was not ready in time",
+  unhealthy: "it was stopped because its health check kept failing",
+  besideVolume: "it was stopped because it answered without using the volume",
+  moved: "it was stopped because the path of the volume had changed",
+  ownerLost: "that replica failed, or lost the volume",
+};
+
+function lastEndText(members: readonly MemberOverview[]): string[] {
+  const reports = members.flatMap(({ command }) => (command?.lastEnd === undefined ? [] : [command]));
+  // A standby may not have read the owner's latest record yet.
+  const lastEnd = (reports.find(({ state }) => state !== "standby") ?? reports[0])?.lastEnd;
+  if (lastEnd === undefined) return [];
+  const { cause, status, problem, isLeftBehind, at, member } = lastEnd;
+  const when = new Date(at).toISOString().replace(/\.\d+/, "");
+  const withStatus = status === null ? "" : `, with status ${status}`;
+  const detail = problem === null ? "" : ` (${printableLine(problem)})`;
+  const rest = isLeftBehind ? " A part of it outlived its kill or its cleanup." : "";
+  return [
+    `The command last ended at ${when} on ${memberLabel(member)}${withStatus}: ${END_TEXTS[cause]}${detail}.${rest}`,
   ];
 }
 

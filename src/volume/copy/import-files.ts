@@ -8,18 +8,18 @@ import {
   readdirSync,
   readlinkSync,
   readSync,
+  realpathSync,
 } from "node:fs";
+import { dirname, join, resolve } from "node:path";
+import { printableLine } from "../../base/printable.js";
 import type { FilePorts } from "../files/context.js";
-import { FileSystem } from "../files/file-system.js";
-import { commitAsOwner } from "../store/owner-commit.js";
+import type { FileSystem } from "../files/file-system.js";
 import { CHUNK_BYTES, ROOT } from "../store/records.js";
-import { ANYONE, amendTenure } from "../store/tenure.js";
-import { upgradeVolume } from "../store/upgrade.js";
 import { ACCESS_LIST, modeWithout } from "./access-lists.js";
 import { type Copied, CopyFailed } from "./copying.js";
+import { createImported, type Origin } from "./imported-volume.js";
 import { type LocalPath, LocalPaths, shownPath, topPath } from "./local-paths.js";
 
-const CLAIM = { epoch: 1, claim: "import", member: ANYONE, relayPort: 0, timeoutMs: 0 };
 const PIECE_BYTES = 64 * CHUNK_BYTES;
 const ZEROS = Buffer.alloc(PIECE_BYTES);
 
@@ -31,11 +31,9 @@ export interface ExtendedAttributes {
   valueOf(path: Buffer, name: string): Buffer;
 }
 
-export interface Source {
+export interface Source extends Origin {
   /** It must be without links. */
   readonly directory: string;
-  /** That of the machine on which the program has run. */
-  readonly hostname: string;
   readonly attributes: ExtendedAttributes;
 }
 
@@ -50,27 +48,24 @@ export interface Imported extends Copied {
   readonly dropped: Map<string, Affected>;
   /** Those whose mode has changed, so that nobody gains access from the loss of their list. */
   readonly narrowed: Affected;
+  /** The symbolic links that lead out of the tree, to files that the volume does not get. */
+  readonly outwardLinks: { readonly path: string; readonly target: string }[];
 }
 
 /** Rejects with `CopyFailed`, `FileError`, or the error of a file. */
-export async function importFiles(
-  ports: FilePorts,
-  { directory, hostname, attributes }: Source,
-): Promise<Imported> {
+export function importFiles(ports: FilePorts, source: Source): Promise<Imported> {
+  const { directory } = source;
   const root = topPath(directory);
-  const files = await FileSystem.takeOver(ports, CLAIM, { uid: 0, gid: 0 });
-  // The new replica is the only member, so it need not wait for others to know the format.
-  await commitAsOwner(ports, (run) => upgradeVolume(run, { epoch: CLAIM.epoch, hostname }));
-  const before = fingerprintOf(root);
-  const copy = new Import(files, attributes);
-  await copy.fill(ROOT, root, lstatSync(directory, { bigint: true })).finally(() => copy.paths.close());
-  if (fingerprintOf(root) !== before)
-    throw new CopyFailed(
-      `${directory} has changed during the import: stop the program that uses it, and import again`,
-    );
-  await files.sync();
-  await commitAsOwner(ports, (run) => amendTenure(run, CLAIM.epoch, { successor: ANYONE }));
-  return copy.copied;
+  return createImported(ports, source, async (files) => {
+    const before = fingerprintOf(root);
+    const copy = new Import(files, source);
+    await copy.fill(ROOT, root, lstatSync(directory, { bigint: true })).finally(() => copy.paths.close());
+    if (fingerprintOf(root) !== before)
+      throw new CopyFailed(
+        `${directory} has changed during the import: stop the program that uses it, and import again`,
+      );
+    return copy.copied;
+  });
 }
 
 /** It changes with every name and every file beneath `root`. */
@@ -96,7 +91,7 @@ class Import {
   /** The inodes of files with several names, by their device and number on the disk. */
   readonly #linked = new Map<string, number>();
   readonly #piece = Buffer.alloc(PIECE_BYTES);
-  readonly #attributes: ExtendedAttributes;
+  readonly #source: Source;
   readonly paths = new LocalPaths();
   readonly copied: Imported = {
     files: 0,
@@ -104,10 +99,11 @@ class Import {
     skipped: [],
     dropped: new Map(),
     narrowed: { count: 0, paths: [] },
+    outwardLinks: [],
   };
 
-  constructor(files: FileSystem, attributes: ExtendedAttributes) {
-    this.#attributes = attributes;
+  constructor(files: FileSystem, source: Source) {
+    this.#source = source;
     this.#files = files;
   }
 
@@ -128,13 +124,14 @@ class Import {
   /** Returns the mode that the file gets. */
   #dropAttributes(path: LocalPath, mode: number): number {
     const { dropped, narrowed } = this.copied;
-    const names = this.#attributes.namesOf(path.bytes);
+    const { attributes } = this.#source;
+    const names = attributes.namesOf(path.bytes);
     for (const name of names) {
       if (!dropped.has(name)) dropped.set(name, { count: 0, paths: [] });
       addTo(dropped.get(name)!, path);
     }
     if (!names.includes(ACCESS_LIST)) return mode;
-    const narrower = modeWithout(this.#attributes.valueOf(path.bytes, ACCESS_LIST), mode);
+    const narrower = modeWithout(attributes.valueOf(path.bytes, ACCESS_LIST), mode);
     if (narrower !== mode) addTo(narrowed, path);
     return narrower;
   }
@@ -148,6 +145,8 @@ class Import {
     const key = `${stats.dev} ${stats.ino}`;
     const linked = this.#linked.get(key);
     const target = stats.isSymbolicLink() ? readlinkSync(path.bytes, "buffer") : null;
+    if (target !== null && leadsOutOf(this.#source, path, `${target}`))
+      this.copied.outwardLinks.push({ path: shownPath(path), target: printableLine(`${target}`) });
     const { id } = await (linked === undefined
       ? directories.create({ directory, name }, { ...ownershipOf(stats), target })
       : directories.link(linked, { directory, name }));
@@ -174,6 +173,17 @@ class Import {
       closeSync(descriptor);
     }
   }
+}
+
+function leadsOutOf({ directory, path: given }: Source, link: LocalPath, target: string): boolean {
+  let place: string;
+  try {
+    place = realpathSync.native(link.bytes);
+  } catch {
+    // The target is missing or out of reach here, but the program may create it later. So the link's text decides.
+    place = resolve(directory, dirname(shownPath(link)), target);
+  }
+  return ![directory, given].some((top) => join(place, "/").startsWith(join(top, "/")));
 }
 
 function addTo(affected: Affected, path: LocalPath): void {

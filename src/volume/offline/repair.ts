@@ -4,7 +4,7 @@
 import type { Run } from "../store/connection.js";
 import { inodeOf, putInode } from "../store/inode-rows.js";
 import { CHUNK_BYTES, INDEX_BITS, type Inode, MAX_CHUNKS, Mode, newInode, ROOT } from "../store/records.js";
-import { checkFormat, FIRST_FORMAT, NEWEST_FORMAT } from "../store/schema.js";
+import { checkFormat, FIRST_FORMAT, formatByColumns } from "../store/schema.js";
 import { putEntry } from "../store/tables.js";
 import { ANYONE } from "../store/tenure.js";
 import { FULL_COUNT, IS_DIRECTORY, IS_FILE, STORED_COUNT, WITH_EXPECTED } from "./expected.js";
@@ -51,9 +51,7 @@ class Repair {
     this.#run = run;
     this.#now = now;
     for (const [format] of run("SELECT format FROM volume_head")) checkFormat(Number(format));
-    const hasCounts =
-      run("SELECT 1 FROM pragma_table_info('volume_inodes') WHERE name = 'chunks'").length > 0;
-    this.#format = hasCounts ? NEWEST_FORMAT : FIRST_FORMAT;
+    this.#format = formatByColumns(run);
   }
 
   restoreHead(): string[] {

@@ -10,6 +10,8 @@ export interface Facts extends MachineProblems {
   readonly hasMoved: boolean;
   /** The path that the volume had recorded when the command failed to touch it here, or null (M19). */
   readonly missedPath: string | null;
+  /** The address of one of the command's ports at which another program listens, or null. */
+  readonly takenPort: string | null;
   readonly isBeingRemoved: boolean;
   /** Whether another supervisor has just said that it is the owner. */
   readonly hearsOwner: boolean;
@@ -17,6 +19,8 @@ export interface Facts extends MachineProblems {
 
 export interface Judgement {
   readonly againstOwning: readonly Reason[];
+  /** Those of them that concern a command which is running. The others concern only its next start. */
+  readonly againstKeeping: readonly Reason[];
   readonly againstServing: readonly Reason[];
   /** Whether it may be handed the volume unasked. That takes a margin, or it would soon hand the volume back. */
   readonly isWillingSuccessor: boolean;
@@ -29,24 +33,30 @@ export function judge(
   facts: Facts,
   { sizes, volumePath }: Pick<Settings, "sizes" | "volumePath">,
 ): Judgement {
-  const { freeBytes, missedPath } = facts;
-  const againstOwning = reasonsIn({
+  const { freeBytes, missedPath, takenPort } = facts;
+  const againstKeeping = reasonsIn({
     littleDisk:
       freeBytes < sizes.reservedBytes &&
       `the disk with the data directory has less than ${formatSize(sizes.reservedBytes)} left, so files cannot grow here: free some space`,
-    cannotRun: facts.cannotRun,
-    cannotMount: facts.cannotMount,
     moved: facts.hasMoved && `${volumePath} no longer leads to the mount, so the volume is being remounted`,
     besideVolume:
       missedPath !== null &&
-      `the command has answered clients without using ${volumePath}, and elsewhere it has used ${missedPath}: ${TOUCH_ADVICE}, and restart this supervisor`,
-    stuck: facts.stuck,
+      `the command has answered clients without using ${volumePath}, although it has used ${missedPath} before: ${TOUCH_ADVICE}, and restart this supervisor`,
     removed: facts.isBeingRemoved && "this replica is being removed",
   });
+  const againstStarting = reasonsIn({
+    cannotRun: facts.cannotRun,
+    cannotMount: facts.cannotMount,
+    stuck: facts.stuck,
+    portTaken:
+      takenPort !== null &&
+      `another process listens at ${takenPort}, so the command could not start here: stop that process, or give the command another port`,
+  });
+  const againstOwning = [...againstKeeping, ...againstStarting];
   // During a failover no machine reaches an owner, and a load balancer must not drop them all.
   const againstServing = reasonsIn({ relay: facts.hearsOwner && facts.relay });
   const isWillingSuccessor = againstOwning.length === 0 && freeBytes >= 2 * sizes.reservedBytes;
-  return { againstOwning, againstServing, isWillingSuccessor };
+  return { againstOwning, againstKeeping, againstServing, isWillingSuccessor };
 }
 
 function reasonsIn(texts: Readonly<Record<string, string | false | null>>): Reason[] {

@@ -11,10 +11,6 @@ const POLL_MS = 100;
 /** Resolves when the command and all its processes have ended, or when it is about to start. */
 export async function setCommandStopped(ports: OrderPorts, isStopped: boolean): Promise<void> {
   const { clock, peers, settings } = ports;
-  if (!(await peers.allKnow("volumeFormat2")))
-    throw new OrderFailed(
-      "a replica may still run release 0.8.0, which would ignore this: finish the upgrade first",
-    );
   const askAll = <Asked extends Question>(question: Asked) =>
     Promise.all(peers.members().map(({ id }) => askBriefly(ports, id, question)));
   const until = async (isDone: () => Promise<boolean>, otherwise: string): Promise<void> => {

@@ -13,6 +13,10 @@ export interface Answers {
   readonly report: CommandReport;
   /** Whether it would take the volume now, if that were released to it. */
   readonly canOwn: boolean;
+  /** How long ago a term has last failed there, or null if none has. Only one that can own answers (M8). */
+  readonly lastFailure: { readonly ageMs: number | null };
+  /** The keys of the ports at which its command listens. */
+  readonly commandPorts: readonly string[];
   /** It is to release the volume to `successor`. False if it is not the owner. */
   readonly leave: boolean;
   /** It is to stop or start the command (M22). False if it is not the owner. */
@@ -27,6 +31,8 @@ export type Question =
   | { readonly kind: "watch" }
   | { readonly kind: "report" }
   | { readonly kind: "termEnded" }
+  | { readonly kind: "lastFailure" }
+  | { readonly kind: "commandPorts" }
   /** `isUnasked`: no operator has chosen it. */
   | { readonly kind: "canOwn"; readonly isUnasked?: boolean }
   | { readonly kind: "leave"; readonly successor: number }

@@ -22,6 +22,8 @@ export interface Settings {
   readonly volumePath: string;
   /** For how long the command may fail its health check (M20). Null if it has none. */
   readonly healthTimeoutMs: number | null;
+  /** For how long every start may take until the command is ready (M20). Null without `--start-timeout`. */
+  readonly startTimeoutMs: number | null;
   /** A supervisor without peers ends with its command. */
   readonly isLone: boolean;
   /** Where this supervisor takes relayed connections, or 0. */
@@ -31,10 +33,18 @@ export interface Settings {
   readonly sizes: VolumeSizes;
 }
 
+export interface RunEnd {
+  readonly status: number;
+  /** Why it could not be started, or null. */
+  readonly problem: string | null;
+  /** Whether something that it has started elsewhere may live on, as after a cleanup that has failed (M15). */
+  readonly isLeftBehind: boolean;
+}
+
 /** The user's command, with all its descendants. */
 export interface Command {
-  /** Resolves with its exit status, once all of them are gone, and the cleanup has run. */
-  readonly ended: Promise<number>;
+  /** Resolves once all of them are gone, and the cleanup has run. */
+  readonly ended: Promise<RunEnd>;
   /**
    * Runs its health check, or else finds out whether it listens on the first forwarded port. Resolves with what is
    * wrong, or with null, and takes at most half of the health timeout.
@@ -73,14 +83,15 @@ export type OwnerEvent =
   | { readonly kind: "mountFailed"; readonly cause: unknown }
   | { readonly kind: "pauses"; readonly ms: number; readonly failures: number }
   | { readonly kind: "started" }
-  | { readonly kind: "ended"; readonly status: number; readonly failures: number }
+  | { readonly kind: "ended"; readonly status: number; readonly hasFailed: boolean }
   | { readonly kind: "unhealthy"; readonly problem: string }
+  | { readonly kind: "slowStart"; readonly limitMs: number; readonly problem: string }
   /** The first use of the volume since its mount. */
   | { readonly kind: "touched" }
   | { readonly kind: "untouchedAnswer" }
   | { readonly kind: "besideVolume"; readonly recordedPath: string }
   | { readonly kind: "moved" }
-  | { readonly kind: "stuck" }
+  | { readonly kind: "leftBehind" }
   | { readonly kind: "handsOver"; readonly successor: number; readonly reasons: readonly Reason[] }
   | { readonly kind: "released"; readonly successor: number }
   | { readonly kind: "gaveUp"; readonly cause: unknown };
@@ -94,6 +105,15 @@ export interface MachineProblems {
   readonly relay: string | null;
 }
 
+/** Where the command is to listen. */
+export interface CommandPort {
+  /** For people. */
+  readonly address: string;
+  /** Two supervisors have the same key if their commands would use the same port of one machine. */
+  readonly key: string;
+  isInUse(): Promise<boolean>;
+}
+
 export interface SupervisorPorts {
   readonly settings: Settings;
   readonly clock: Clock;
@@ -105,6 +125,7 @@ export interface SupervisorPorts {
   /** For how long the machine has been suspended in all. The clock stands still meanwhile, but a lease does not. */
   suspendedMs(): number;
   problems(): MachineProblems;
+  readonly commandPorts: readonly CommandPort[];
   /** Mounts the files. `giveUp` is for a mount that fails later. */
   open(files: FileSystem, recorded: Surroundings, giveUp: (cause: unknown) => void): Promise<Workplace>;
   report(event: OwnerEvent): void;

@@ -2,15 +2,18 @@
 // term, and stands by again. It outlives the command, so a broken release never costs the majority (M8).
 import { newCancelController } from "../../base/cancel.js";
 import { sleep } from "../../base/wait.js";
-import type { CommandReport } from "../../library/for-products/admin.js";
+import type { CommandEnd, CommandReport, Reason } from "../../library/for-products/admin.js";
 import { isPassing } from "../store/connection.js";
+import { readRuns } from "../store/last-end.js";
 import { ANYONE, readTenure, readTenureAgain, type Tenure } from "../store/tenure.js";
 import { type Judgement, judge } from "./judgement.js";
 import { ASK_MS, OwnerWatch } from "./owner-watch.js";
 import type { Answers, Question } from "./peers.js";
+import { PortWatch } from "./port-watch.js";
 import type { OwnerEvent, SupervisorPorts } from "./ports.js";
 import { askBriefly, handoverMsOf } from "./switchover.js";
 import { Term } from "./term.js";
+import { Turns } from "./turns.js";
 
 /** Supervisors that are stopped together get their signals within this time. */
 const SIGNAL_SPREAD_MS = 500;
@@ -27,6 +30,8 @@ const STANDBY: CommandReport = { state: "standby", restarts: 0, gate: { count: 0
 export class Supervisor {
   readonly #ports: SupervisorPorts;
   readonly #watch: OwnerWatch;
+  readonly #portWatch: PortWatch;
+  readonly #turns: Turns;
   readonly #stopping = newCancelController();
   #claims = 0;
   /** Whether the last read has succeeded, for which the replica must keep up with the others. */
@@ -39,6 +44,8 @@ export class Supervisor {
   /** Since when it could have taken the volume, if it were fit. */
   #vacantSince: number | null = null;
   #missedPath: string | null = null;
+  /** As this supervisor has last read or written it. */
+  #lastEnd: CommandEnd | null = null;
   #removedUntil = Number.NEGATIVE_INFINITY;
   /** Whether it had to give up while it was stopping, so that the command's last changes may be lost. */
   hasStoppedBadly = false;
@@ -50,17 +57,26 @@ export class Supervisor {
   constructor(ports: SupervisorPorts) {
     this.#ports = ports;
     this.#watch = new OwnerWatch(ports, () => this.term?.signal.aborted === false, this.#onBroken);
+    this.#portWatch = new PortWatch(ports);
+    this.#turns = new Turns(ports);
     ports.peers.answerWith((question) => this.#answer(question));
     this.ended = this.#run().finally(() => {
       this.#watch.stop();
       this.#stopping.abort();
     });
     this.#keepReviewing().catch(this.#onBroken);
+    this.#portWatch
+      .watch(this.#stopping.signal, () => (this.term?.hasRunCommand ? ports.peers.self : this.#watch.owner))
+      .catch(this.#onBroken);
   }
 
   /** As this supervisor has last read it, which it does only while it stands by. */
   get tenure(): Tenure | null {
     return this.#seen?.tenure ?? null;
+  }
+
+  get isPortTaken(): boolean {
+    return this.#portWatch.taken !== null;
   }
 
   get judgement(): Judgement {
@@ -70,6 +86,7 @@ export class Supervisor {
       freeBytes: disk().freeBytes,
       hasMoved: this.term?.hasMoved === true,
       missedPath: this.#missedPath,
+      takenPort: this.#portWatch.taken,
       isBeingRemoved: clock.now() < this.#removedUntil,
       hearsOwner: this.#watch.hearsOwner,
     };
@@ -78,7 +95,19 @@ export class Supervisor {
 
   report(): CommandReport {
     const { againstOwning, againstServing } = this.judgement;
-    return { ...(this.term?.report() ?? STANDBY), againstOwning, againstServing };
+    const lastEnd = this.term?.lastEnd ?? this.#lastEnd;
+    return {
+      ...(this.term?.report() ?? STANDBY),
+      againstOwning,
+      againstServing,
+      ...(lastEnd && { lastEnd }),
+    };
+  }
+
+  #canOwn(isUnasked: boolean): boolean {
+    const { againstOwning, isWillingSuccessor } = this.judgement;
+    const isFit = isUnasked ? isWillingSuccessor : againstOwning.length === 0;
+    return !this.#stopping.signal.aborted && this.#hasRead && isFit;
   }
 
   #answer(question: Question): Answers[keyof Answers] | null {
@@ -91,11 +120,12 @@ export class Supervisor {
         return true;
       case "report":
         return this.report();
-      case "canOwn": {
-        const { againstOwning, isWillingSuccessor } = this.judgement;
-        const isFit = question.isUnasked ? isWillingSuccessor : againstOwning.length === 0;
-        return !this.#stopping.signal.aborted && this.#hasRead && isFit;
-      }
+      case "canOwn":
+        return this.#canOwn(question.isUnasked === true);
+      case "lastFailure":
+        return this.#canOwn(false) ? this.#turns.answer() : null;
+      case "commandPorts":
+        return this.#ports.commandPorts.map(({ key }) => key);
       case "leave":
         // One that is starting may not release yet (M6), and one that is stopping has its successor.
         if (!term?.isSettled) return false;
@@ -138,6 +168,7 @@ export class Supervisor {
       );
       const { hasOwned, status, mountFailure } = await this.term.ended;
       this.hasStoppedBadly = signal.aborted && this.term.hasGivenUp && this.term.hasRunCommand;
+      this.#lastEnd = this.term.lastEnd ?? this.#lastEnd;
       this.term = null;
       if (hasOwned) this.#announceEnd();
       if (settings.isLone && mountFailure !== null) throw mountFailure.cause;
@@ -175,6 +206,7 @@ export class Supervisor {
   readonly #onEvent = (event: OwnerEvent): void => {
     if (event.kind === "besideVolume") this.#missedPath = event.recordedPath;
     if (event.kind === "touched") this.#missedPath = null;
+    this.#turns.note(event);
     this.#ports.report(event);
   };
 
@@ -183,9 +215,15 @@ export class Supervisor {
     const { signal } = this.#stopping;
     for (let unfitReviews = 0; !signal.aborted; await sleep(this.#ports.clock, REVIEW_MS, signal)) {
       const { term } = this;
-      unfitReviews = term?.isOwner && this.judgement.againstOwning.length > 0 ? unfitReviews + 1 : 0;
+      unfitReviews = term?.isOwner && this.#reasonsToHandOver(term).length > 0 ? unfitReviews + 1 : 0;
       if (unfitReviews >= REVIEWS_BEFORE_HANDOVER && term!.isSettled) await this.#handOver(term!);
     }
+  }
+
+  /** A deploy such as `npm ci` takes the command's files away for a while, which does not harm one that runs. */
+  #reasonsToHandOver(term: Term): readonly Reason[] {
+    const { againstOwning, againstKeeping } = this.judgement;
+    return term.isWaitingToRestart ? againstOwning : againstKeeping;
   }
 
   async #handOver(term: Term): Promise<void> {
@@ -194,8 +232,10 @@ export class Supervisor {
     const answers = await Promise.all(
       others.map(({ id }) => askBriefly(this.#ports, id, { kind: "canOwn", isUnasked: true })),
     );
-    const successor = others[answers.indexOf(true)]?.id;
-    const { againstOwning: reasons } = this.judgement;
+    const successor = await this.#turns.firstOf(
+      others.flatMap(({ id }, i) => (answers[i] === true ? id : [])),
+    );
+    const reasons = this.#reasonsToHandOver(term);
     if (successor === undefined || reasons.length === 0 || !term.isSettled) return;
     report({ kind: "handsOver", successor, reasons });
     term.handOver(successor);
@@ -228,7 +268,9 @@ export class Supervisor {
 
   async #findVacancy(): Promise<{ readonly last: Tenure | null } | null> {
     try {
-      if (!this.#mayTakeOver(await this.#read()) || !(await this.#ports.peers.catchUp())) return null;
+      const seen = await this.#read();
+      if (!this.#mayTakeOver(seen) || (await this.#yieldsTurn(seen))) return null;
+      if (!(await this.#ports.peers.catchUp())) return null;
       const last = await this.#read();
       return this.#mayTakeOver(last) ? { last } : null;
     } catch (error) {
@@ -240,6 +282,7 @@ export class Supervisor {
 
   async #read(): Promise<Tenure | null> {
     const tenure = await (this.tenure === null ? readTenure : readTenureAgain)(this.#ports.connection);
+    if (tenure !== null) this.#lastEnd = (await readRuns(this.#ports.connection, tenure.format)).lastEnd;
     this.#hasRead = true;
     const before = this.#seen?.tenure;
     const isNewEpoch = tenure?.epoch !== before?.epoch;
@@ -251,17 +294,26 @@ export class Supervisor {
 
   /** `last` has just been read. */
   #mayTakeOver(last: Tenure | null): boolean {
-    const { clock, peers, settings } = this.#ports;
+    const { clock, peers } = this.#ports;
     if (last?.successor === peers.self) return true;
     if (!this.#isVacant(last)) {
       this.#vacantSince = null;
       return false;
     }
     this.#vacantSince ??= clock.now();
-    // M18: a fit machine goes first, but a guard must not cause the outage.
-    const hasWaited =
-      peers.members().length === 1 || clock.now() >= this.#vacantSince + settings.failoverTimeoutMs;
-    return hasWaited || this.judgement.againstOwning.length === 0;
+    return this.#hasWaited || this.judgement.againstOwning.length === 0;
+  }
+
+  /** This machine may take over. */
+  async #yieldsTurn(last: Tenure | null): Promise<boolean> {
+    if (last?.successor === this.#ports.peers.self || this.#hasWaited) return false;
+    return this.#turns.isAnotherFirst(last?.successor === null ? last.member : null);
+  }
+
+  /** A better machine goes first, but only for one timeout, because a guard must not cause the outage (M8, M18). */
+  get #hasWaited(): boolean {
+    const { clock, peers, settings } = this.#ports;
+    return peers.members().length === 1 || clock.now() >= this.#vacantSince! + settings.failoverTimeoutMs;
   }
 
   #isVacant(last: Tenure | null): boolean {

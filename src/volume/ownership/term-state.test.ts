@@ -2,16 +2,26 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Random } from "../../base/random.js";
-import { firstState, next, type Phase, type TermEvent, type TermState } from "./term-state.js";
+import {
+  firstState,
+  next,
+  type Phase,
+  RECOVERY_MS,
+  startLimitOf,
+  type TermEvent,
+  type TermState,
+} from "./term-state.js";
 
 const ANY_TIME: readonly TermEvent[] = [
   { kind: "stopWanted", isStopWanted: true },
   { kind: "stopWanted", isStopWanted: false },
 ];
-const ENDED: TermEvent = { kind: "ended", status: 1 };
+const ENDED = { kind: "ended", status: 1, problem: null, isLeftBehind: false } as const;
 const WHILE_RUNNING: readonly TermEvent[] = [
   { kind: "exited", status: 1 },
   ENDED,
+  { ...ENDED, isLeftBehind: true },
+  { kind: "fault", fault: "slowStart" },
   { kind: "fault", fault: "unhealthy" },
   { kind: "fault", fault: "besideVolume" },
 ];
@@ -52,7 +62,7 @@ test("every wait has a deadline, no command starts against an order, and a term 
       for (const action of actions) {
         if (action.kind === "setTimer") hasTimer = action.ms !== null;
         if (action.kind === "start")
-          assert.ok(!state.isStopWanted && state.successor === null, `seed ${seed}`);
+          assert.ok(!state.isStopWanted && state.successor === null && !state.isLeftBehind, `seed ${seed}`);
       }
       if (actions.some(({ kind }) => kind === "giveUp")) take({ kind: "gaveUp" });
       reached.add(state.phase);
@@ -77,4 +87,52 @@ test("every wait has a deadline, no command starts against an order, and a term 
     }
   }
   assert.equal(reached.size, 14);
+});
+
+/** A term whose command has just been started, at time 0. */
+function startedTerm() {
+  const settings = { isLone: false, shutdownTimeoutMs: 1000, cleanupTimeoutMs: 0 };
+  const term = {
+    state: firstState(0, false),
+    timerMs: null as number | null,
+    at(now: number, ...events: TermEvent[]) {
+      for (const event of events) {
+        const { state, actions } = next(term.state, event, { now, settings });
+        term.state = state;
+        for (const action of actions) if (action.kind === "setTimer") term.timerMs = action.ms;
+      }
+    },
+  };
+  term.at(0, { kind: "claimed", waitMs: 0 }, { kind: "prepared", isStopWanted: false }, { kind: "mounted" });
+  term.at(0, { kind: "started", pid: 1 });
+  return term;
+}
+
+test("M8: a command has failed unless it has been ready for ten seconds", () => {
+  for (const [readyAt, exitAt, failures] of [
+    [null, 3_600_000, 1],
+    [60_000, 69_000, 1],
+    [60_000, 71_000, 0],
+  ] as const) {
+    const term = startedTerm();
+    if (readyAt !== null) term.at(readyAt, { kind: "ready" });
+    term.at(exitAt, { kind: "exited", status: 1 });
+    // Its cleanup takes a while.
+    term.at(exitAt + 4000, ENDED);
+    assert.equal(term.state.failures, failures, `ready at ${readyAt}, and ended at ${exitAt}`);
+  }
+});
+
+test("M20: after ill health, restarts have a limit until ten healthy minutes have passed", () => {
+  const term = startedTerm();
+  const limit = (startTimeoutMs: number | null = null) =>
+    startLimitOf(term.state, { healthTimeoutMs: 30_000, startTimeoutMs });
+  assert.deepEqual([limit(), limit(90_000)], [Number.POSITIVE_INFINITY, 90_000]);
+  term.at(5000, { kind: "ready" });
+  term.at(100_000, { kind: "fault", fault: "unhealthy" }, ENDED, { kind: "recorded" }, { kind: "timeout" });
+  assert.deepEqual([limit(), limit(90_000), limit(20_000)], [45_000, 45_000, 20_000]);
+  term.at(108_000, { kind: "started", pid: 2 }, { kind: "ready" });
+  assert.deepEqual([limit(), term.timerMs], [54_000, RECOVERY_MS]);
+  term.at(108_000 + RECOVERY_MS, { kind: "timeout" });
+  assert.equal(limit(), Number.POSITIVE_INFINITY);
 });

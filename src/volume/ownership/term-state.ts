@@ -6,14 +6,17 @@
 //
 // Every phase can end in `over` by giving up (M5). Only `stopped`, `starting` and `running` can last for ever (M21).
 import { assert } from "../../base/assert.js";
+import type { CommandEnd } from "../../library/for-products/admin.js";
 import { ANYONE } from "../store/tenure.js";
-import type { OwnerEvent, Settings } from "./ports.js";
+import type { OwnerEvent, RunEnd, Settings } from "./ports.js";
 
-/** A command that ends sooner has failed quickly. */
+/** A command has failed if it ends before it has been ready for so long. */
 export const QUICK_MS = 10_000;
 /** A failed health check is forgotten only after this time, or a sick machine would keep the command for ever (M20). */
 export const RECOVERY_MS = 600_000;
 export const FAILURES_PER_TURN = 3;
+/** Beside the health timeout, a restart after ill health may take so many times as long as the last start (M20). */
+export const RESTART_FACTOR = 3;
 /** A process that is still there so long after its kill is left behind (M21). */
 export const KILL_TIMEOUT_MS = 10_000;
 /** For the steps that normally take a moment. It is longer than an owner repeats a commit that fails. */
@@ -49,13 +52,25 @@ export type Phase =
   | "over";
 
 /** Why a term ends a command that it has not been asked to end. */
-export type Fault = "unhealthy" | "besideVolume" | "moved";
+export type Fault = "slowStart" | "unhealthy" | "besideVolume" | "moved";
+
+interface Ending {
+  /** `asked` is by an operator, or for a handover. */
+  readonly by: Fault | "asked" | "itself";
+  readonly at: number;
+  /** Why the last probe has failed, if that is the reason. */
+  readonly problem: string | null;
+}
+
+/** All that a term knows of the end of a run. */
+export type HowEnded = Omit<CommandEnd, "at" | "member">;
 
 interface Run {
   readonly since: number;
   readonly pid: number | null;
-  /** Null until it ends. `asked` is by an operator, or for a handover. */
-  readonly end: Fault | "asked" | "itself" | null;
+  readonly readyAt: number | null;
+  /** Null until it begins to end. */
+  readonly end: Ending | null;
   /** That of its first process. */
   readonly status: number | null;
 }
@@ -77,8 +92,12 @@ export interface TermState {
   readonly failures: number;
   /** Whether a health check was among those. */
   readonly isSick: boolean;
-  /** Whether a command was left behind. If it is another user's, it may be alive, and its answers must not pass. */
-  readonly isStuck: boolean;
+  /** Whether a start must be about as quick as the last one. On a machine that stays sick, it would never finish. */
+  readonly isRestartLimited: boolean;
+  /** How long the last start has taken that ended with a ready command. */
+  readonly lastStartMs: number;
+  /** Whether something of a command has outlived its kill or its cleanup. The term then ends. */
+  readonly isLeftBehind: boolean;
   readonly isReleased: boolean;
 }
 
@@ -86,9 +105,11 @@ export type TermEvent =
   | { readonly kind: "claimed"; readonly waitMs: number }
   | { readonly kind: "prepared" | "stopWanted"; readonly isStopWanted: boolean }
   | { readonly kind: "started"; readonly pid: number }
-  /** The first process of the command has exited, or all of them are gone. */
-  | { readonly kind: "exited" | "ended"; readonly status: number }
-  | { readonly kind: "fault"; readonly fault: Fault }
+  /** The first process of the command has exited. */
+  | { readonly kind: "exited"; readonly status: number }
+  /** All of them are gone. */
+  | ({ readonly kind: "ended" } & RunEnd)
+  | { readonly kind: "fault"; readonly fault: Fault; readonly problem?: string }
   | { readonly kind: "leave"; readonly successor: number }
   | { readonly kind: "mounted" | "mountFailed" | "ready" | "recorded" | "released" | "gaveUp" }
   /** Of the timer that was set last. */
@@ -98,8 +119,8 @@ export type TermAction =
   /** It replaces the earlier timer. Null only cancels that. */
   | { readonly kind: "setTimer"; readonly ms: number | null }
   | { readonly kind: "prepare" | "mount" | "start" | "terminate" | "kill" | "forgetFailures" | "finish" }
-  /** Commits all changes, and then the failures, unless they are null. */
-  | { readonly kind: "record"; readonly failures: number | null }
+  /** Commits all changes, how the run has ended, and then the failures, unless they are null. */
+  | { readonly kind: "record"; readonly how: HowEnded; readonly failures: number | null }
   | { readonly kind: "release"; readonly successor: number }
   | { readonly kind: "giveUp"; readonly phase: Phase }
   | { readonly kind: "report"; readonly event: OwnerEvent };
@@ -126,9 +147,20 @@ export function firstState(failures: number, isChosen: boolean): TermState {
     restarts: 0,
     failures,
     isSick: false,
-    isStuck: false,
+    isRestartLimited: false,
+    lastStartMs: 0,
+    isLeftBehind: false,
     isReleased: false,
   };
+}
+
+/** Any other start may be a long migration or recovery, which a limit of our own would interrupt again and again. */
+export function startLimitOf(
+  { isRestartLimited, lastStartMs }: TermState,
+  { healthTimeoutMs, startTimeoutMs }: Pick<Settings, "healthTimeoutMs" | "startTimeoutMs">,
+): number {
+  const afterIllHealth = isRestartLimited ? healthTimeoutMs! + RESTART_FACTOR * lastStartMs : null;
+  return Math.min(afterIllHealth ?? Number.POSITIVE_INFINITY, startTimeoutMs ?? Number.POSITIVE_INFINITY);
 }
 
 export function next(state: TermState, event: TermEvent, moment: Moment): Transition {
@@ -145,8 +177,11 @@ export function next(state: TermState, event: TermEvent, moment: Moment): Transi
       return phase === "releasing"
         ? stay(state)
         : afterWish({ ...state, successor: event.successor }, moment);
-    case "stopWanted":
-      return afterWish({ ...state, isStopWanted: event.isStopWanted }, moment);
+    case "stopWanted": {
+      // An operator who starts the command may have deployed a release that needs longer.
+      const isRestartLimited = state.isRestartLimited && event.isStopWanted;
+      return afterWish({ ...state, isStopWanted: event.isStopWanted, isRestartLimited }, moment);
+    }
     case "claimed":
       expect("claiming");
       return event.waitMs === 0 ? prepare(state) : afterClaimWithWait(state, event.waitMs);
@@ -177,26 +212,30 @@ export function next(state: TermState, event: TermEvent, moment: Moment): Transi
 
 function afterCommandEvent(state: TermState, run: Run, event: TermEvent, moment: Moment): Transition {
   const { phase } = state;
+  const { now } = moment;
+  const end = run.end ?? { by: "itself", at: now, problem: null };
   switch (event.kind) {
     case "started": {
       assert(run.pid === null, "a command starts once");
       const started = { ...state, run: { ...run, pid: event.pid } };
       const report: TermAction = { kind: "report", event: { kind: "started" } };
       if (phase !== "launching") return { state: started, actions: [report] };
-      return enter(started, "starting", state.isSick ? null : untilSettled(run, moment), report);
+      return enter(started, "starting", null, report);
     }
-    case "ready":
+    case "ready": {
       if (phase !== "starting") return stay(state);
-      return enter(state, "running", state.isSick ? RECOVERY_MS : untilSettled(run, moment));
+      const ready = { ...state, run: { ...run, readyAt: now }, lastStartMs: now - run.since };
+      return enter(ready, "running", state.isSick ? RECOVERY_MS : QUICK_MS);
+    }
     case "fault":
-      return run.end === null ? terminate(state, event.fault, moment) : stay(state);
+      return run.end === null ? terminate(state, event.fault, moment, event.problem) : stay(state);
     case "exited": {
-      const exited = { ...state, run: { ...run, end: run.end ?? "itself", status: event.status } };
+      const exited = { ...state, run: { ...run, end, status: event.status } };
       // Unless the command was asked to end, the keeper kills the rest at once.
       return run.end === null ? enter(exited, "killing", killTimeoutOf(moment)) : stay(exited);
     }
     case "ended":
-      return afterRun(state, { ...run, end: run.end ?? "itself" }, event.status, moment);
+      return afterRun(state, end, event, moment);
     default:
       assert(false, `${event.kind} is no event of a command`);
   }
@@ -209,22 +248,22 @@ function afterTimeout(state: TermState, moment: Moment): Transition {
       return prepare(state);
     case "pausing":
       return launch(state, moment);
-    case "starting":
-    case "running":
+    case "running": {
       if (state.failures === 0) return stay(state);
-      return { state: { ...state, failures: 0, isSick: false }, actions: [{ kind: "forgetFailures" }] };
+      const recovered = { ...state, failures: 0, isSick: false, isRestartLimited: false };
+      return { state: recovered, actions: [{ kind: "forgetFailures" }] };
+    }
     case "ending":
       return enter(state, "killing", killTimeoutOf(moment), { kind: "kill" });
     case "launching":
     case "killing": {
-      // The release aborts the mount first, so no write of what is left behind can arrive later.
-      const { state: releasing, actions } = release({
-        ...state,
-        run: null,
-        status: run!.status ?? KILLED,
-        isStuck: true,
-      });
-      return { state: releasing, actions: [{ kind: "report", event: { kind: "stuck" } }, ...actions] };
+      const end = run!.end ?? { by: "itself", at: moment.now, problem: null };
+      return afterRun(
+        state,
+        end,
+        { status: run!.status ?? KILLED, problem: null, isLeftBehind: true },
+        moment,
+      );
     }
     default:
       return { state, actions: [{ kind: "giveUp", phase }] };
@@ -244,39 +283,55 @@ function afterClaimWithWait(state: TermState, waitMs: number): Transition {
   return state.successor === null ? enter(state, "waiting", waitMs) : finish(state);
 }
 
-function afterRun(
-  state: TermState,
-  { since, end }: Run,
-  status: number,
-  { now, settings }: Moment,
-): Transition {
-  const isFault = end !== "asked" && end !== "itself";
-  const hasFailed =
-    end === "unhealthy" || end === "besideVolume" || (end === "itself" && now < since + QUICK_MS);
+function afterRun(state: TermState, end: Ending, result: RunEnd, { settings }: Moment): Transition {
+  const { by } = end;
+  const { status, isLeftBehind } = result;
+  const isFault = by !== "asked" && by !== "itself";
+  const hasFailed = isFailure(state.run!, end);
   const failures = state.failures + Number(hasFailed);
-  const isByOperator = end === "asked" && state.successor === null;
+  const cause = causeOf(state, end);
   const isLast =
-    (settings.isLone && !isByOperator) ||
+    (settings.isLone && cause !== "operator") ||
     // The guard needs a new mount, and so does a path that has moved.
-    end === "besideVolume" ||
-    end === "moved" ||
+    by === "besideVolume" ||
+    by === "moved" ||
+    // The release aborts the mount, so no write of what is left behind can arrive later.
+    isLeftBehind ||
     (hasFailed && failures % FAILURES_PER_TURN === 0);
   const ended: TermState = {
     ...state,
     run: null,
-    status: isByOperator ? null : status || Number(isFault),
+    status: cause === "operator" ? null : status || Number(isFault),
     successor: state.successor ?? (isLast ? ANYONE : null),
-    restarts: state.restarts + Number(end !== "asked"),
+    restarts: state.restarts + Number(by !== "asked"),
     failures,
-    isSick: state.isSick || end === "unhealthy",
+    isSick: state.isSick || by === "unhealthy",
+    isRestartLimited: state.isRestartLimited || by === "unhealthy",
+    isLeftBehind,
   };
+  const how = { cause, status, problem: result.problem ?? end.problem, isLeftBehind };
+  const events: OwnerEvent[] = [{ kind: "ended", status, hasFailed }];
+  if (isLeftBehind) events.push({ kind: "leftBehind" });
   return enter(
     ended,
     "recording",
     STEP_TIMEOUT_MS,
-    { kind: "report", event: { kind: "ended", status, failures } },
-    { kind: "record", failures: hasFailed && !settings.isLone ? failures : null },
+    ...events.map((event): TermAction => ({ kind: "report", event })),
+    { kind: "record", how, failures: hasFailed && !settings.isLone ? failures : null },
   );
+}
+
+/** A start that does not succeed has failed, however long it has taken (M8). */
+function isFailure({ readyAt }: Run, { by, at }: Ending): boolean {
+  if (by === "itself") return readyAt === null || at < readyAt + QUICK_MS;
+  return by !== "asked" && by !== "moved";
+}
+
+function causeOf({ run, successor }: TermState, { by }: Ending): HowEnded["cause"] {
+  if (by === "asked") return successor === null ? "operator" : "handover";
+  if (by !== "itself") return by;
+  if (run!.pid === null) return "notStarted";
+  return run!.readyAt === null ? "beforeReady" : "itself";
 }
 
 /** The volume is mounted, and no command runs. */
@@ -294,12 +349,17 @@ function prepare(state: TermState): Transition {
 }
 
 function launch(state: TermState, { now }: Moment): Transition {
-  const run: Run = { since: now, pid: null, end: null, status: null };
+  const run: Run = { since: now, pid: null, readyAt: null, end: null, status: null };
   return enter({ ...state, run, hasRunCommand: true }, "launching", STEP_TIMEOUT_MS, { kind: "start" });
 }
 
-function terminate(state: TermState, end: Fault | "asked", { settings }: Moment): Transition {
-  const run = { ...state.run!, end };
+function terminate(
+  state: TermState,
+  by: Fault | "asked",
+  { now, settings }: Moment,
+  problem: string | null = null,
+): Transition {
+  const run = { ...state.run!, end: { by, at: now, problem } };
   return enter({ ...state, run }, "ending", settings.shutdownTimeoutMs, { kind: "terminate" });
 }
 
@@ -320,10 +380,6 @@ function enter(state: TermState, phase: Phase, timerMs: number | null, ...action
 
 function stay(state: TermState): Transition {
   return { state, actions: [] };
-}
-
-function untilSettled({ since }: Run, { now }: Moment): number {
-  return Math.max(0, since + QUICK_MS - now);
 }
 
 function killTimeoutOf({ settings }: Moment): number {

@@ -2,7 +2,7 @@
 // point it may give up (M5), and then nothing that it has not committed reaches anybody.
 import { type CancelSignal, newCancelController } from "../../base/cancel.js";
 import { sleep } from "../../base/wait.js";
-import type { CommandReport } from "../../library/for-products/admin.js";
+import type { CommandEnd, CommandReport } from "../../library/for-products/admin.js";
 import { FileSystem } from "../files/file-system.js";
 import { ROOT } from "../store/records.js";
 import { ANYONE, EpochLost, type Tenure } from "../store/tenure.js";
@@ -13,8 +13,10 @@ import type { Command, SupervisorPorts, Workplace } from "./ports.js";
 import { TermRecord } from "./term-record.js";
 import {
   firstState,
+  type HowEnded,
   next,
   type Phase,
+  startLimitOf,
   type TermAction,
   type TermEvent,
   type TermState,
@@ -93,7 +95,7 @@ export class Term {
     this.#state = firstState(settings.isLone ? 0 : (last?.failures ?? 0), last?.successor === peers.self);
     this.#epoch = (last?.epoch ?? 0) + 1;
     this.#earlierMs = last === null || last.successor !== null ? 0 : last.timeoutMs;
-    this.#record = new TermRecord({ ...ports, ...this.#commitPorts }, this.#epoch, last?.format);
+    this.#record = new TermRecord({ ...ports, ...this.#commitPorts }, this.#epoch);
     const onExtended = (): void => {
       this.#workplace?.keepUntil(this.#lease.endsAt);
       this.#checkPlace();
@@ -110,14 +112,26 @@ export class Term {
     return this.#over.signal;
   }
 
-  /** Whether it has ended without a release, so that what the command has sent must not reach its clients. */
+  /** Whether it has ended without a release. */
   get hasGivenUp(): boolean {
     return this.signal.aborted && !this.#state.isReleased;
   }
 
-  /** Whether it has left behind a command that it could not kill (M21). */
-  get isStuck(): boolean {
-    return this.#state.isStuck;
+  /**
+   * Whether anything of the command may still run while a successor serves: this term has not seen it end, or a part of
+   * it has outlived its kill or its cleanup. No client may hear from it any more, and its connections are reset (M3).
+   */
+  get mayStillRun(): boolean {
+    return this.hasGivenUp || this.#state.isLeftBehind;
+  }
+
+  /** Whether it pauses after a failure of the command. */
+  get isWaitingToRestart(): boolean {
+    return this.#state.phase === "pausing";
+  }
+
+  get lastEnd(): CommandEnd | null {
+    return this.#record.lastEnd;
   }
 
   get hasRunCommand(): boolean {
@@ -179,8 +193,7 @@ export class Term {
 
   /** M22. It takes effect once it is committed, so that a successor knows it too. */
   setStopped(isStopWanted: boolean): void {
-    const recorded = this.#record.recordStop(isStopWanted);
-    this.#await(recorded.then((isRecorded) => (isRecorded ? { kind: "stopWanted", isStopWanted } : null)));
+    this.#await(this.#record.recordStop(isStopWanted).then(() => ({ kind: "stopWanted", isStopWanted })));
   }
 
   #reportedState(): CommandReport["state"] {
@@ -211,8 +224,8 @@ export class Term {
     }
   }
 
-  #await(work: Promise<TermEvent | null>): void {
-    work.then((event) => event && this.#handle(event)).catch(this.#giveUp);
+  #await(work: Promise<TermEvent>): void {
+    work.then((event) => this.#handle(event)).catch(this.#giveUp);
   }
 
   #perform(action: TermAction): void {
@@ -246,7 +259,7 @@ export class Term {
         this.#record.amend({ failures: 0 }).catch(this.#giveUp);
         break;
       case "record":
-        this.#await(this.#recordRun(action.failures));
+        this.#await(this.#recordRun(action.how, action.failures));
         break;
       case "release":
         this.#await(this.#release(action.successor));
@@ -320,8 +333,8 @@ export class Term {
     // Until now, the earlier command may have been reading a file that has no name.
     await files.sweepLeftovers();
     if (this.#earlierMs > this.#ownTimeoutMs) await this.#record.amend({ timeoutMs: this.#ownTimeoutMs });
-    if (!(await this.#record.tryUpgrade())) this.#record.keepUpgrading(this.signal).catch(this.#giveUp);
-    const recorded = await this.#record.read();
+    const recorded = await this.#record.open();
+    this.#record.keepUpgrading(this.signal).catch(this.#giveUp);
     const hasFiles = (await files.contents.attributes(ROOT)).size > 0;
     const isPathInDoubt = recorded.path !== null && recorded.path !== settings.volumePath && hasFiles;
     this.#recorded = recorded;
@@ -361,7 +374,8 @@ export class Term {
   }
 
   #start(): void {
-    const { report } = this.#ports;
+    const { settings, report } = this.#ports;
+    const startLimitMs = (): number => startLimitOf(this.#state, settings);
     const watching = newCancelController();
     const guarded = this.#guard!.beginRun();
     const command = this.#workplace!.start({
@@ -378,15 +392,21 @@ export class Term {
       probe: command.probe,
       signal: watching.signal,
       areCommitsStalled: () => this.#files!.isStalled,
+      startLimitMs,
       onReady: () => this.#handle({ kind: "ready" }),
+      onSlowStart: (problem) => {
+        report({ kind: "slowStart", limitMs: startLimitMs(), problem });
+        this.#handle({ kind: "fault", fault: "slowStart", problem });
+      },
       onUnhealthy: (problem) => {
         report({ kind: "unhealthy", problem });
-        this.#handle({ kind: "fault", fault: "unhealthy" });
+        this.#handle({ kind: "fault", fault: "unhealthy", problem });
       },
     });
     const clearance = { untilSafeToSend: () => this.#untilSafeToSend(guarded) };
     this.#run = { command, guarded, clearance, health, stopWatching: () => watching.abort() };
-    this.#await(command.ended.then((status) => ({ kind: "ended", status })));
+    this.#await(command.ended.then((end) => ({ kind: "ended", ...end })));
+    this.#record.recordStart().catch(this.#giveUp);
     this.#checkPlace();
   }
 
@@ -404,7 +424,7 @@ export class Term {
     this.#checkPlace();
     this.#gate.count += 1;
     this.#gate.totalMs += clock.now() - since;
-    return isTrusted && !this.hasMoved && !this.#state.isStuck && !this.hasGivenUp;
+    return isTrusted && !this.hasMoved && !this.mayStillRun;
   }
 
   /** Once a deploy has moved a link, the command writes beside the volume. The next term mounts at the new place. */
@@ -416,9 +436,10 @@ export class Term {
     if (this.#state.successor === null) this.leave();
   }
 
-  async #recordRun(failures: number | null): Promise<TermEvent> {
+  async #recordRun(how: HowEnded, failures: number | null): Promise<TermEvent> {
     this.#endRun();
     await this.#files!.sync();
+    await this.#record.recordEnd(how);
     if (failures !== null) await this.#record.amend({ failures });
     return { kind: "recorded" };
   }

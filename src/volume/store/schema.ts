@@ -4,7 +4,9 @@ import { ROOT } from "./records.js";
 
 /** A volume is created in this format, which every release can read, and is upgraded once all members allow it (V7). */
 export const FIRST_FORMAT = 1;
-export const NEWEST_FORMAT = 2;
+/** The previous release knows this one, so an owner need not wait for any member before it upgrades that far. */
+export const PREVIOUS_FORMAT = 2;
+export const NEWEST_FORMAT = 3;
 /** "SynV", in the header of the SQLite file, where it tells a volume from an ordinary database without a query. */
 export const VOLUME_APPLICATION_ID = 0x53796e56;
 
@@ -29,12 +31,14 @@ const DEFINITIONS = [
 ];
 
 /** Each column is null until it is first written. Adding one rewrites no row, however large the volume is. */
-const ADDED_IN_FORMAT_2 = [
-  "volume_head ADD COLUMN hostname TEXT",
-  "volume_head ADD COLUMN path TEXT",
-  "volume_head ADD COLUMN stopped_in TEXT",
-  "volume_inodes ADD COLUMN btime INTEGER",
-  "volume_inodes ADD COLUMN chunks INTEGER",
+const ADDED_COLUMNS = [
+  { format: 2, table: "volume_head", name: "hostname", type: "TEXT" },
+  { format: 2, table: "volume_head", name: "path", type: "TEXT" },
+  { format: 2, table: "volume_head", name: "stopped_in", type: "TEXT" },
+  { format: 2, table: "volume_inodes", name: "btime", type: "INTEGER" },
+  { format: 2, table: "volume_inodes", name: "chunks", type: "INTEGER" },
+  { format: 3, table: "volume_head", name: "running_on", type: "TEXT" },
+  { format: 3, table: "volume_head", name: "last_end", type: "TEXT" },
 ];
 
 export const IDENTIFICATION =
@@ -70,8 +74,16 @@ export function createTables(run: Run): void {
   );
 }
 
-/** The volume must have the first format. */
-export function upgradeTables(run: Run): void {
-  for (const change of ADDED_IN_FORMAT_2) run(`ALTER TABLE ${change}`);
-  run("UPDATE volume_head SET format = ?", NEWEST_FORMAT);
+export function upgradeTables(run: Run, from: number, to: number): void {
+  for (const { format, table, name, type } of ADDED_COLUMNS)
+    if (format > from && format <= to) run(`ALTER TABLE ${table} ADD COLUMN ${name} ${type}`);
+  run("UPDATE volume_head SET format = ?", to);
+}
+
+/** For a volume that may have lost the row with its format. */
+export function formatByColumns(run: Run): number {
+  const newest = ADDED_COLUMNS.findLast(
+    ({ table, name }) => run("SELECT 1 FROM pragma_table_info(?) WHERE name = ?", table, name).length > 0,
+  );
+  return newest?.format ?? FIRST_FORMAT;
 }

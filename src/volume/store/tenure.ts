@@ -19,7 +19,7 @@ export interface Tenure {
   readonly timeoutMs: number;
   /** Null until the owner has released the volume. */
   readonly successor: number | null;
-  /** How often in a row the command has ended soon after its start, under any owner (M8). */
+  /** How often in a row the command has failed, under any owner (M8). */
   readonly failures: number;
 }
 
@@ -78,8 +78,13 @@ export function beginEpoch(run: Run, { epoch, claim, member, relayPort, timeoutM
 export type Amendment = Partial<Pick<Tenure, "timeoutMs" | "failures">> & { readonly successor?: number };
 
 /** Throws `EpochLost`. */
-export function amendTenure(run: Run, epoch: number, { timeoutMs, successor, failures }: Amendment): void {
+export function checkEpoch(run: Run, epoch: number): void {
   if (run("SELECT 1 FROM volume_head WHERE epoch = ?", epoch).length === 0) throw new EpochLost();
+}
+
+/** Throws `EpochLost`. */
+export function amendTenure(run: Run, epoch: number, { timeoutMs, successor, failures }: Amendment): void {
+  checkEpoch(run, epoch);
   const changes =
     "timeout_ms = coalesce(?, timeout_ms), successor = coalesce(?, successor), failures = coalesce(?, failures)";
   run(`UPDATE volume_head SET ${changes}`, timeoutMs ?? null, successor ?? null, failures ?? null);

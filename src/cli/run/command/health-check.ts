@@ -14,6 +14,11 @@ export type HealthCheck =
 /** An address with another scheme, or with none. No shell would find such a command. */
 const LIKE_AN_ADDRESS = /^(?:\w+:\/\/|[\w.[\]:-]*:\d+(?:\/|$))/;
 
+/** The command is alive, but wants a password, or limits the rate of requests. A restart would not change that. */
+const REFUSALS: readonly number[] = [401, 403, 429];
+const PROVES_LITTLE =
+  "the health check is refused with status 401, 403 or 429. That counts as healthy, but shows only that the command answers: give --health-check a URL without a password or a rate limit";
+
 /** Throws `UsageError`. */
 export function healthCheckIn({ text, source }: Given, forwards: readonly Forward[]): HealthCheck {
   const line = text.trim();
@@ -37,14 +42,20 @@ export function healthCheckIn({ text, source }: Given, forwards: readonly Forwar
 }
 
 /** Resolves with what is wrong, or with null. The certificate is for a public name, so it is not verified. */
-export function askUrl(url: URL, timeoutMs: number): Promise<string | null> {
+export function askUrl(
+  url: URL,
+  timeoutMs: number,
+  warnOnce: (text: string) => void,
+): Promise<string | null> {
   const options = { agent: false, rejectUnauthorized: false, signal: AbortSignal.timeout(timeoutMs) };
   return new Promise((resolve) => {
     (url.protocol === "https:" ? getSecure : getPlain)(url, options, (response) => {
       const status = response.statusCode!;
       // The signal ends a body that goes on for ever.
       response.on("error", () => {}).resume();
-      resolve(status >= 200 && status < 400 ? null : `it has got status ${status}`);
+      const isRefused = REFUSALS.includes(status);
+      if (isRefused) warnOnce(PROVES_LITTLE);
+      resolve(isRefused || (status >= 200 && status < 400) ? null : `it has got status ${status}`);
     }).on("error", ({ message, code }: NodeJS.ErrnoException) =>
       resolve(
         options.signal.aborted

@@ -1,4 +1,6 @@
 // What a supervisor and its keeper tell each other.
+import type { RunEnd } from "../../../volume/ownership/ports.js";
+import type { BareMountPoint } from "../system/mount-point.js";
 import type { User } from "../system/path-owners.js";
 
 export interface Launch {
@@ -25,9 +27,14 @@ export interface Start {
 export const NOT_RUNNABLE = 126;
 export const NOT_FOUND = 127;
 
+/** `problem` is null if the command is not wanted any more. */
+export function notStarted(status: number, problem: string | null): FromKeeper & { readonly kind: "ended" } {
+  return { kind: "ended", status, problem, isLeftBehind: false };
+}
+
 export type ToKeeper =
   /** It comes first. */
-  | { readonly kind: "mounted"; readonly path: string }
+  | { readonly kind: "mounted"; readonly point: BareMountPoint }
   | { readonly kind: "keepUntil"; readonly machineMs: number }
   | { readonly kind: "start"; readonly start: Start }
   | { readonly kind: "signal"; readonly name: NodeJS.Signals }
@@ -35,12 +42,12 @@ export type ToKeeper =
   | { readonly kind: "terminate" }
   | { readonly kind: "kill" };
 
-/** After `ended`, no descendant of the command is left. `problem` says why it could not be started. */
+/** After `ended`, no descendant of the command is left. */
 export type FromKeeper =
   | { readonly kind: "started"; readonly pid: number }
   | { readonly kind: "checked"; readonly problem: string | null }
   /** The command's first process has ended. */
   | { readonly kind: "exited"; readonly status: number }
-  | { readonly kind: "ended"; readonly status: number; readonly problem?: string }
+  | ({ readonly kind: "ended" } & RunEnd)
   /** `isLasting`: every run on this machine will have it. */
   | { readonly kind: "warning"; readonly text: string; readonly isLasting: boolean };

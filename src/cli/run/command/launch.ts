@@ -1,10 +1,10 @@
 // How the user's command is started: as whom, where, and with which variables.
 import { spawnSync } from "node:child_process";
-import { isAbsolute, resolve } from "node:path";
+import { resolve } from "node:path";
 import type { AllSettings, Given } from "../../daemon/settings.js";
 import { UsageError } from "../../failures.js";
 import { isRoot, objectionToLinks } from "../system/path-owners.js";
-import { endOf, isInside, pathOutside, realPlace, stepsTo } from "../system/places.js";
+import { endOf, isInside, logicalPathOf, pathOutside, stepsTo } from "../system/places.js";
 import { readCommandEnv } from "./command-env.js";
 import type { Launch } from "./keeper-messages.js";
 import { shellLine } from "./shell-lines.js";
@@ -70,9 +70,9 @@ export function planLaunch(
 }
 
 /** It keeps its links, so that a deploy which moves one takes effect at the next start (M19). */
-export function directoryOf(given: Given | undefined, { PWD = "" }: Launch["env"]): string {
+export function directoryOf(given: Given | undefined, env: Launch["env"]): string {
   const text = nonEmpty(given, "name the command's directory")?.text ?? ".";
-  return resolve(isAbsolute(PWD) && realPlace(PWD) === process.cwd() ? PWD : process.cwd(), text);
+  return logicalPathOf(text, env);
 }
 
 /** An unset variable of a start script leaves a flag empty. */

@@ -5,6 +5,7 @@ import { basename, dirname } from "node:path";
 import { codeOf, messageOf } from "../../../base/thrown.js";
 import { type CallC, cString, O_CLOEXEC } from "../../daemon/c-library.js";
 import { CommandFailed } from "../../failures.js";
+import { type BareMountPoint, holdMountPoint, removeMountPoint } from "../system/mount-point.js";
 import { OWN_SOURCE, SUBTYPE, volumeAt } from "../system/mount-table.js";
 import { isRoot, objectionToLinks, withDirectory } from "../system/path-owners.js";
 import type { Step } from "../system/places.js";
@@ -27,9 +28,7 @@ const UMOUNT_NOFOLLOW = 8;
 
 export class MountFailed extends CommandFailed {}
 
-export interface MountPoint {
-  /** Absolute, and without links. */
-  readonly path: string;
+export interface MountPoint extends BareMountPoint {
   /** How `--volume` has led there. */
   readonly steps: readonly Step[];
   readonly commandUid: number;
@@ -41,8 +40,15 @@ export function socketPair(call: CallC): readonly [number, number] {
   return [ends[0]!, ends[1]!];
 }
 
-/** Returns the descriptor that gets the kernel's requests. */
-export function mountDevice(call: CallC, { path, steps, commandUid }: MountPoint): number {
+export interface Mounted {
+  /** The descriptor that gets the kernel's requests. */
+  readonly device: number;
+  /** Until this is called, the mount point cannot be removed. */
+  endHold(): void;
+}
+
+export function mountDevice(call: CallC, point: MountPoint): Mounted {
+  const { path, steps, commandUid } = point;
   removeDeadMounts(call, path);
   const other = volumeAt(path);
   if (other !== null)
@@ -52,16 +58,26 @@ export function mountDevice(call: CallC, { path, steps, commandUid }: MountPoint
   // Only now can the owner of the directory be seen.
   const objection = objectionToLinks(steps, commandUid);
   if (objection !== null) throw new MountFailed(`--volume: ${objection}`);
+  const mountOn = (directory: string): Mounted => {
+    const endHold = holdMountPoint(call, directory);
+    try {
+      return { endHold, device: isRoot() ? mountAsRoot(call, path, directory) : mountWithHelper(call, path) };
+    } catch (error) {
+      endHold();
+      removeMountPoint(call, point);
+      throw error;
+    }
+  };
   try {
-    if (isRoot()) return withDirectory(path, (pinned) => mountAsRoot(call, path, pinned), { creates: true });
+    if (isRoot()) return withDirectory(path, mountOn, { creates: true });
     mkdirSync(path, { recursive: true });
+    return mountOn(path);
   } catch (error) {
     if (error instanceof MountFailed) throw error;
     throw new MountFailed(
       `--volume must be a directory that this user may create or write (${codeOf(error)} for ${path})`,
     );
   }
-  return mountWithHelper(call, path);
 }
 
 /** Removes what a killed supervisor has left, and what this one no longer serves. Its device must be closed. */

@@ -8,6 +8,7 @@ import { answer, type Observer } from "../../../volume/fuse/answers.js";
 import { MAX_WRITE_BYTES } from "../../../volume/fuse/messages.js";
 import type { CallC } from "../../daemon/c-library.js";
 import { O_CLOEXEC } from "../../daemon/c-library.js";
+import { removeMountPoint } from "../system/mount-point.js";
 import { MountFailed, type MountPoint, mountDevice, removeDeadMounts, socketPair } from "./device.js";
 
 const REQUEST_BYTES = MAX_WRITE_BYTES + 4096;
@@ -15,8 +16,16 @@ const F_SETFL = 4;
 
 /** Throws `MountFailed` unless this process could mount a volume there now. */
 export function tryMount(call: CallC, point: MountPoint): void {
-  closeSync(mountDevice(call, point));
+  const { device, endHold } = mountDevice(call, point);
+  closeSync(device);
+  unmount(call, point, endHold);
+}
+
+/** The device must be closed. `MachineChecks` warns of a mount point that has to stay. */
+function unmount(call: CallC, point: MountPoint, endHold: () => void): void {
+  endHold();
   removeDeadMounts(call, point.path);
+  removeMountPoint(call, point);
 }
 
 /**
@@ -40,7 +49,8 @@ export function mount(
       if (codeOf(error) !== "ENOENT" && codeOf(error) !== "ENODEV") throw error;
     }
   };
-  const { requests, descriptor } = listenTo(call, mountDevice(call, point), (request) => {
+  const { device, endHold } = mountDevice(call, point);
+  const { requests, descriptor } = listenTo(call, device, (request) => {
     answer(files, request, observer).then(reply).catch(giveUp);
   });
   requests.on("error", (cause) =>
@@ -48,7 +58,7 @@ export function mount(
   );
   return () => {
     requests.destroy();
-    removeDeadMounts(call, path);
+    unmount(call, point, endHold);
   };
 }
 

@@ -18,6 +18,7 @@ interface Process {
   readonly pid: number;
   readonly parent: number;
   readonly session: number;
+  /** Whether all its threads have ended. */
   readonly isZombie: boolean;
 }
 
@@ -31,7 +32,8 @@ function processOf(pid: number): Process | null {
     pid,
     parent: Number(field("PPid")),
     session: Number(field("NSsid")),
-    isZombie: field("State") === "Z",
+    // The state is that of the first thread. Another one may still hang, and keep the ports and files of the process.
+    isZombie: field("State") === "Z" && Number(field("Threads")) <= 1,
   };
 }
 

@@ -38,6 +38,12 @@ export function canWrite({ uid, gid, mode }: Pick<Stats, "uid" | "gid" | "mode">
   );
 }
 
+/** As in /tmp, other users may take any free name there, but not one that is in use. */
+export function isSharedFolder(place: string): boolean {
+  const mode = statsOf(place)?.mode ?? 0;
+  return (mode & STICKY) !== 0 && (mode & (GROUP_WRITES | OTHERS_WRITE)) !== 0;
+}
+
 /** Whether they can make `path` lead somewhere else. */
 export function canRedirect(path: string, users: Users): boolean {
   return stepsTo(path).some(({ place, stats }) => {
@@ -52,13 +58,18 @@ export function canRedirect(path: string, users: Users): boolean {
 
 /**
  * Why root must not follow these steps, or null. Another user's link may lead only to a directory of that user or of
- * the command's, or to one directly in such a directory, which they could replace anyway.
+ * the command's, or to one directly in such a directory, which they could replace anyway. The directory at `missing`
+ * counts as removed.
  */
-export function objectionToLinks(steps: readonly Step[], commandUid: number): string | null {
+export function objectionToLinks(
+  steps: readonly Step[],
+  commandUid: number,
+  missing?: string,
+): string | null {
   if (!isRoot()) return null;
   for (const { place, stats, target } of steps) {
     if (target === null || stats!.uid === 0) continue;
-    const owners = [statsOf(target)?.uid, ownerOfNearest(dirname(target))];
+    const owners = [target === missing ? undefined : statsOf(target)?.uid, ownerOfNearest(dirname(target))];
     if (owners.includes(stats!.uid) || owners.includes(commandUid)) continue;
     return `${place} is a link of user ${stats!.uid} to ${target}, which belongs neither to that user nor to the command's. If you trust it, run "chown -h root ${shellWord(place)}"`;
   }

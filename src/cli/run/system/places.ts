@@ -14,6 +14,8 @@ import { mountedVolumes, volumeAt } from "./mount-table.js";
 const MAX_LINKS = 40;
 export const OWN_FOLDER = dirname(fileURLToPath(import.meta.url));
 
+type Variables = Readonly<Record<string, string | undefined>>;
+
 /** One name on the way along a path. */
 export interface Step {
   /** Absolute, and without links before its last part. */
@@ -27,6 +29,17 @@ export interface Step {
 /** Like `realpath`, but the path need not exist, and nothing in a mounted volume is touched, since that may hang. */
 export function realPlace(path: string): string {
   return endOf(stepsTo(path));
+}
+
+/** The absolute path, with the links of `$PWD`. */
+export function logicalPathOf(text: string, { PWD = "" }: Variables): string {
+  return resolve(isAbsolute(PWD) && realPlace(PWD) === process.cwd() ? PWD : process.cwd(), text);
+}
+
+/** A relative path keeps the links of `$PWD`, unless it leads elsewhere that way, as `..` may. */
+export function volumePathOf(text: string, env: Variables): string {
+  const logical = logicalPathOf(text, env);
+  return realPlace(logical) === realPlace(text) ? logical : realPlace(text);
 }
 
 export function endOf(steps: readonly Step[]): string {
