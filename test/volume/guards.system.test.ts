@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { createServer as createHttpServer } from "node:http";
 import { connect, createServer } from "node:net";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { afterEach, describe, test } from "node:test";
 import { isAlive } from "../../src/cli/run/system/descendants.js";
 import { freePort } from "../support/free-port.js";
@@ -174,8 +174,9 @@ test("three supervisors", (t) => {
   const shell = join(folder, "bin/shell");
   const script = `test ! -e ${folder}/broken-$HOST || { sleep 1; exit 78; }; ls; ${server(Port.command, "process.pid")}`;
   mkdirSync(join(folder, "bin"));
+  t.after(stopAll);
   // It ends a process whose id is in that file, as if that were a container.
-  const cleanup = `kill $(cat ${folder}/container-$HOST 2>/dev/null) 2>/dev/null || true`;
+  const cleanup = `test ! -e ${folder}/hung-$HOST && if [ -e ${folder}/container-$HOST ]; then kill $(cat ${folder}/container-$HOST); fi`;
   return withHosts({ script, shell, flags: ["--cleanup", cleanup] }, async (hosts) => {
     const onHost = async (host: number, line: string) =>
       (await run("nsenter", hosts.on(host, "sh", "-c", line))).status;
@@ -217,13 +218,28 @@ test("three supervisors", (t) => {
         /cannot own the volume.*another process/,
       );
       assert.equal(await pidVia(3), before);
-      // A standby repeats its cleanup while the port is taken.
-      writeFileSync(join(folder, "container-2"), String(other.pid));
-      await Promise.all([install(1), install(3)]);
+      await Promise.all([other.stop(), install(1), install(3)]);
       await untilFit();
-      assert.equal(await other.ended, "SIGTERM");
-      rmSync(join(folder, "container-2"));
     });
+
+    await t.test(
+      "M18: a member that cannot mount keeps its vote, and repeats a cleanup that has failed",
+      async () => {
+        const container = start("nsenter", hosts.on(2, "sh", "-c", server(Port.command, '"old"')));
+        writeFileSync(join(folder, "container-2"), String(container.pid));
+        writeFileSync(join(folder, "hung-2"), "");
+        assert.equal(await hosts.supervisor(2).stop("SIGTERM"), 0);
+        assert.equal(await onHost(2, `mount -o remount,ro ${dirname(hosts.volume)}`), 0);
+        hosts.start(2);
+        await hosts.untilSound();
+        await untilAlarm(2, "--volume must be a directory .*EROFS");
+        await untilAlarm(2, "another process listens");
+        await onHost(2, `mount -o remount,rw ${dirname(hosts.volume)}; rm ${folder}/hung-2`);
+        await untilFit();
+        assert.equal(await container.ended, "SIGTERM");
+        rmSync(join(folder, "container-2"));
+      },
+    );
 
     await t.test("M8, M23: the command passes two broken machines, and every status says why", async () => {
       for (const host of [1, 2]) writeFileSync(join(folder, `broken-${host}`), "");

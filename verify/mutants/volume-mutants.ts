@@ -329,7 +329,7 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     name: "volume any successor",
     what: "M8: an unfit owner hands over to a machine that has just failed, although another one has not",
     file: "src/volume/ownership/turns.ts",
-    find: "ages.indexOf(Math.max(...ages))",
+    find: "b.ageMs - a.ageMs",
     replace: "0",
     caughtBy: ofOwners("takesTurns", "flawed-then-unfit"),
   },

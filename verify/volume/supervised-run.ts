@@ -89,9 +89,9 @@ export class SupervisedRun {
       switchOver: (via, to) => this.#switchOver(via, to),
     };
     this.#machines = new FlawedMachines(this.#supervised);
-    // An operator mistypes the path on one machine, or copies that mistake to the others.
+    // An operator mistypes the path on one machine, or copies that mistake to the others. None of them runs yet.
     if (isImported)
-      for (const id of stage.world.ids)
+      for (let id = 1; id <= stage.world.site.settings.size; id += 1)
         if (stage.dice.decide("mistypesAfterImport", 0.7)) this.#machines.mistypePathOf(id);
     stage.onLaunch = (host) => {
       const { process, replica } = host.life;

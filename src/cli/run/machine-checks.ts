@@ -12,12 +12,12 @@ import { MountFailed } from "./mount/device.js";
 import { tryMount } from "./mount/mount.js";
 import { resolveMountPoint } from "./mount/volume-place.js";
 import type { RunPlan } from "./plan.js";
-import { Descendants, isAlive } from "./system/descendants.js";
+import { Descendants, isAlive, reapOrphans } from "./system/descendants.js";
 import { removeMountPoint } from "./system/mount-point.js";
 import { isOfSystem, realPlace, statsOf } from "./system/places.js";
 
 const COMMAND_CHECK_MS = 5000;
-const CLEANUP_RETRY_MS = 30_000;
+const CLEANUP_RETRY_MS = 10_000;
 const PROBE_MS = 3000;
 /** While nothing is wrong and the owner stays. Each probe costs both machines a handshake of TLS. */
 const CALM_PROBE_MS = 10_000;
@@ -33,6 +33,8 @@ export class MachineChecks {
   /** The processes that have outlived their kill. */
   #stuck: readonly number[] = [];
   #nextCleanupAt = Number.NEGATIVE_INFINITY;
+  /** Whether a cleanup may have failed, and none has succeeded since. */
+  isCleanupOwed = false;
   /** A term must wait for it, or the cleanup could end the new container. */
   cleaning: Promise<void> = Promise.resolve();
   cannotMount: string | null = null;
@@ -88,6 +90,7 @@ export class MachineChecks {
             "A job that mirrors it would then delete its copy: let such jobs run only where the volume is mounted",
         );
     } catch (error) {
+      if (isOfSystem(error)) return;
       if (!(error instanceof MountFailed || error instanceof UsageError)) throw error;
       this.cannotMount = error.message;
     }
@@ -96,9 +99,10 @@ export class MachineChecks {
   /**
    * Call it regularly while this supervisor stands by, and the command's port is taken. That may be by a container
    * which has outlived its cleanup, and the machine would be unfit long after the engine has recovered (M15).
+   * Only a cleanup that is owed runs, since another supervisor on this machine may have a container of the same name.
    */
   async retryCleanup(): Promise<void> {
-    if (this.#plan.cleanupLine === null || this.#cannotRun !== null) return;
+    if (!this.isCleanupOwed || this.#plan.cleanupLine === null || this.#cannotRun !== null) return;
     if (this.#clock.now() < this.#nextCleanupAt) return;
     this.#nextCleanupAt = this.#clock.now() + CLEANUP_RETRY_MS;
     this.cleaning = this.#cleanUp();
@@ -107,10 +111,14 @@ export class MachineChecks {
 
   async #cleanUp(): Promise<void> {
     try {
+      // An earlier attempt that was killed has left its children to this process.
+      reapOrphans(this.#call);
       const { cleanup } = await prepareLaunch(this.#plan, realPlace(this.#plan.volume));
       const problem = await runCleanup(cleanup!, { isDetached: true });
+      this.isCleanupOwed = problem !== null;
       if (problem !== null) this.#warnOnce(problem);
     } catch (error) {
+      if (isOfSystem(error)) return;
       if (!(error instanceof UsageError)) throw error;
       this.#cannotRun = error.message;
     }

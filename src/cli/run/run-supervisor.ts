@@ -29,6 +29,7 @@ import { checkRunnable } from "./command/runnable.js";
 import { runCleanup } from "./command/shell-lines.js";
 import { refuseUnfinishedImport } from "./import-mark.js";
 import { MachineChecks } from "./machine-checks.js";
+import { MountFailed } from "./mount/device.js";
 import { tryMount } from "./mount/mount.js";
 import { OperationMetrics } from "./mount/operation-metrics.js";
 import { resolveMountPoint } from "./mount/volume-place.js";
@@ -37,6 +38,7 @@ import { planRun, type RunPlan } from "./plan.js";
 import { addVolumeMetrics, Reporter } from "./reporter.js";
 import { portsOf } from "./supervisor-ports.js";
 import { RoutedClientAddresses } from "./system/client-addresses.js";
+import { volumeAt } from "./system/mount-table.js";
 import { hidesFiles, isInside, notEmpty, realPlace } from "./system/places.js";
 import { passSignalsOn, statusOfSignal } from "./system/signals.js";
 import { connectionsPerPort, socketControlWith } from "./system/sockets.js";
@@ -53,6 +55,7 @@ let workplace: KeptWorkplace | null = null;
 interface Prepared extends RunPlan {
   readonly call: CallC;
   readonly cleanup: Launch | null;
+  readonly cannotMount: string | null;
   readonly settings: AllSettings;
 }
 
@@ -84,7 +87,7 @@ async function prepare(given: AllSettings, words: readonly string[]): Promise<Pr
   const knownMembers = (await peekInto(dataDir))?.identity?.cluster?.members.length ?? 0;
   const isMember = discover !== undefined && knownMembers >= leastVotersOf(plan);
   const cleanup = await checkLaunch(plan, volume, isMember);
-  tryMount(call, resolveMountPoint(plan));
+  const cannotMount = checkMount(call, plan, isMember);
   refuseUnfinishedImport(dataDir);
   if (discover === undefined && knownMembers > 1)
     throw new CommandFailed(
@@ -92,7 +95,7 @@ async function prepare(given: AllSettings, words: readonly string[]): Promise<Pr
     );
   if (hidesFiles(volume) && !(await hasData(dataDir))) throw notEmpty(volume, dataDir);
   leaveLogBlocking(call);
-  return { ...plan, call, cleanup, settings };
+  return { ...plan, call, cleanup, cannotMount, settings };
 }
 
 /**
@@ -108,6 +111,19 @@ async function checkLaunch(plan: RunPlan, volume: string, isMember: boolean): Pr
     if (!isMember || !(error instanceof UsageError || error instanceof CommandFailed)) throw error;
   }
   return prepared?.cleanup ?? null;
+}
+
+/** Returns why a member cannot mount, as when its mount point cannot be created on a full disk. It goes on too. */
+function checkMount(call: CallC, plan: RunPlan, isMember: boolean): string | null {
+  const point = resolveMountPoint(plan);
+  try {
+    tryMount(call, point);
+    return null;
+  } catch (error) {
+    // A second copy of a running supervisor must not get as far as the cleanup.
+    if (!isMember || !(error instanceof MountFailed) || volumeAt(point.path) !== null) throw error;
+    return error.message;
+  }
 }
 
 async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
@@ -139,7 +155,8 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   // An engine may have restarted its container with the machine. If it is not up yet, the replica is needed anyway.
   const problem = plan.cleanup && (await runCleanup(plan.cleanup, { isDetached: true }));
   if (problem !== null) logger.warn({}, problem);
-  if (plan.cleanup === null && plan.cleanupLine !== null)
+  const isCleanupLeftOut = plan.cleanup === null && plan.cleanupLine !== null;
+  if (isCleanupLeftOut)
     logger.warn({}, "--cleanup has not run yet, because the command's variables or directory cannot be read");
   const database = openSupervisedDatabase(
     { ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics },
@@ -155,6 +172,8 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     forwarder.stopListening();
   });
   const checks = new MachineChecks(plan, call, clock, reporter.warnOnce);
+  checks.cannotMount = plan.cannotMount;
+  checks.isCleanupOwed = problem !== null || isCleanupLeftOut;
   const untilReady = async (): Promise<void> => {
     checks.clearMountPoint();
     await openAdminPorts(supervised, plan, plan.settings, daemon);

@@ -90,6 +90,9 @@ export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
     },
     report(event) {
       if (event.kind === "mountFailed") checks.cannotMount = messageOf(event.cause);
+      // Every start follows a cleanup that has succeeded. After giving up, nobody knows how the last one has gone.
+      if (event.kind === "started") checks.isCleanupOwed = false;
+      if (event.kind === "leftBehind" || event.kind === "gaveUp") checks.isCleanupOwed = true;
       reporter.onEvent(event);
     },
   };

@@ -123,7 +123,8 @@ export class Supervisor {
       case "canOwn":
         return this.#canOwn(question.isUnasked === true);
       case "lastFailure":
-        return this.#canOwn(false) ? this.#turns.answer() : null;
+        // Others would wait in vain for a machine that abstains.
+        return this.#canOwn(false) && !this.#isAbstaining ? this.#turns.answer() : null;
       case "commandPorts":
         return this.#ports.commandPorts.map(({ key }) => key);
       case "leave":
@@ -227,14 +228,12 @@ export class Supervisor {
   }
 
   async #handOver(term: Term): Promise<void> {
-    const { peers, report } = this.#ports;
-    const others = peers.members().filter(({ id }) => id !== peers.self);
+    const { report } = this.#ports;
+    const others = await this.#turns.othersInOrder();
     const answers = await Promise.all(
-      others.map(({ id }) => askBriefly(this.#ports, id, { kind: "canOwn", isUnasked: true })),
+      others.map((id) => askBriefly(this.#ports, id, { kind: "canOwn", isUnasked: true })),
     );
-    const successor = await this.#turns.firstOf(
-      others.flatMap(({ id }, i) => (answers[i] === true ? id : [])),
-    );
+    const successor = others[answers.indexOf(true)];
     const reasons = this.#reasonsToHandOver(term);
     if (successor === undefined || reasons.length === 0 || !term.isSettled) return;
     report({ kind: "handsOver", successor, reasons });
@@ -316,10 +315,14 @@ export class Supervisor {
     return peers.members().length === 1 || clock.now() >= this.#vacantSince! + settings.failoverTimeoutMs;
   }
 
+  get #isAbstaining(): boolean {
+    return this.#ports.clock.now() < this.#abstainsUntil;
+  }
+
   #isVacant(last: Tenure | null): boolean {
     const { clock, settings } = this.#ports;
     const successor = last === null ? ANYONE : last.successor;
-    if (clock.now() < this.#abstainsUntil) return false;
+    if (this.#isAbstaining) return false;
     if (successor === null) return this.#watch.isOwnerLost;
     return successor === ANYONE || clock.now() >= this.#seen!.since + settings.failoverTimeoutMs;
   }

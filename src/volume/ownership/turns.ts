@@ -26,15 +26,17 @@ export class Turns {
     return { ageMs: this.#failedAt === null ? null : this.#ports.clock.now() - this.#failedAt };
   }
 
-  /** For an owner that chooses among fit successors. Release 0.9.0 does not answer, and counts as never failed. */
-  async firstOf(members: readonly number[]): Promise<number | undefined> {
-    const ages = await Promise.all(
-      members.map(async (id) => {
+  /** For an owner that chooses a successor. Those that do not answer, as with release 0.9.0, come last. */
+  async othersInOrder(): Promise<number[]> {
+    const { peers } = this.#ports;
+    const others = peers.members().filter(({ id }) => id !== peers.self);
+    const aged = await Promise.all(
+      others.map(async ({ id }) => {
         const failure = await askBriefly(this.#ports, id, { kind: "lastFailure" });
-        return failure?.ageMs ?? Number.POSITIVE_INFINITY;
+        return { id, ageMs: failure === null ? 0 : (failure.ageMs ?? Number.MAX_VALUE) };
       }),
     );
-    return members[ages.indexOf(Math.max(...ages))];
+    return aged.sort((a, b) => b.ageMs - a.ageMs).map(({ id }) => id);
   }
 
   /** Whether another machine goes first. A lost owner is not asked, since its silence would delay the failover. */

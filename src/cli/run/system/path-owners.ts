@@ -105,7 +105,12 @@ function openOrCreate(path: string, flags: number): number {
   } catch (error) {
     if (codeOf(error) !== "ENOENT") throw error;
   }
-  // Another supervisor may create the same parent at this moment.
-  mkdirSync(path, { recursive: true });
+  try {
+    // With `recursive`, Node.js would report a full or read-only disk as a missing path.
+    mkdirSync(path);
+  } catch (error) {
+    // Another supervisor may create the same parent at this moment.
+    if (codeOf(error) !== "EEXIST") throw error;
+  }
   return openSync(path, flags);
 }
