@@ -154,6 +154,19 @@ test("an existing Compose file moves in, and runs one container at a time", { ti
       await uploads.add(owner, "after-crash");
     });
 
+    await step("an operator recreates the container, and the project is restarted", async () => {
+      const owner = await settle(machines);
+      const ends = "journalctl -u synod-run | grep -c 'the command has ended with status 1' || true";
+      const before = await machines.shell(owner, ends);
+      // It fails if the cleanup takes its new container away.
+      await machines.attempt(
+        owner,
+        "docker compose --project-directory /srv/app up --detach --force-recreate",
+      );
+      await machines.until(async () => (await machines.shell(owner, ends)) !== before);
+      await uploads.add(owner, "after-recreation");
+    });
+
     await step("a restart of the unit lets the container stop in its own time", async () => {
       const owner = await settle(machines);
       await machines.shell(
@@ -206,6 +219,141 @@ test("an existing Compose file moves in, and runs one container at a time", { ti
 
     assert.ok(turns().length >= 9, `only ${turns().length} containers have run`);
     assert.equal(new Set(turns()).size, turns().length, "two containers have run at the same time");
+  }),
+);
+
+/** It ends with 0 at SIGTERM, survives SIGHUP, and ends by itself with the status that it finds in `/tmp/end`. */
+const WAITING = `
+    image: ${BASE}
+    network_mode: none
+    command: [sh, -c, 'trap "exit 0" TERM; trap : HUP; until [ -s /tmp/end ]; do sleep 0.2; done; exit $$(cat /tmp/end)']`;
+const SERVICES = `name: app
+services:
+  setup:
+    image: ${BASE}
+    network_mode: none
+    command: ["true"]
+  web:${WAITING}
+    depends_on: { setup: { condition: service_completed_successfully } }
+  worker:${WAITING}
+    attach: false`;
+const RUN_COMPOSE = "/opt/synod/deploy/run-compose";
+
+test("run-compose watches its own containers, and leaves the user's alone", { timeout: 1_200_000 }, (t) =>
+  withMachines(INSTALL, async (machines) => {
+    const shell = (script: string) => machines.shell(1, script);
+    const untilTrue = (script: string) =>
+      machines.until(async () => (await machines.attempt(1, script)).status === 0);
+    const bothRun = "docker exec app-web-1 true && docker exec app-worker-1 true";
+    const end = (service: string, status: number) =>
+      `docker exec app-${service}-1 sh -c 'echo ${status} >/tmp/end' || true
+      docker wait app-${service}-1`;
+    await prepareDocker(machines);
+    await shell(`mkdir /srv/app; ${writing("/srv/app/compose.yaml", SERVICES)}`);
+
+    /** Resolves with the status of run-compose. Its cleanup must then remove every container. */
+    const statusAfter = async (script: string): Promise<number> => {
+      await shell(`rm -f status; systemd-run sh -c '${RUN_COMPOSE} up /srv/app; echo $? >/root/status'`);
+      try {
+        await untilTrue(bothRun);
+        await shell(`cd /srv/app; ${script}`);
+        await untilTrue("test -s status");
+        return Number(await shell("cat status"));
+      } finally {
+        assert.equal(await shell(`${RUN_COMPOSE} cleanup /srv/app; docker ps --all --quiet`), "");
+      }
+    };
+
+    for (const script of [
+      "docker stop app-web-1",
+      "docker kill --signal TERM app-worker-1",
+      "docker compose restart web",
+      // The last two may collide with run-compose, which stops the other services.
+      "docker compose up --detach --force-recreate || true",
+      "docker compose down || true",
+    ])
+      await t.test(`it fails after ${script.replace(" || true", "")}`, async () =>
+        assert.equal(await statusAfter(script), 1),
+      );
+
+    await t.test("it fails after docker rm --force", async () =>
+      assert.equal(await statusAfter("docker rm --force app-worker-1"), 137),
+    );
+
+    await t.test("it fails with the status of a service that it is not attached to", async () =>
+      assert.equal(await statusAfter(end("worker", 7)), 7),
+    );
+
+    await t.test("it goes on watching when only such a service is left", async () =>
+      assert.equal(await statusAfter(`${end("web", 0)}; sleep 3; ${end("worker", 7)}`), 7),
+    );
+
+    await t.test("it fails when the engine dies", async () => {
+      const script = `systemctl kill --kill-whom=main --signal=KILL docker
+        timeout 100 sh -c 'until [ -s /root/status ]; do sleep 0.2; done'; systemctl restart docker`;
+      assert.equal(await statusAfter(script), 1);
+    });
+
+    await t.test(
+      "jobs beside the services do not count, and it ends with 0 when all services have",
+      async () => {
+        const script = `docker compose run -T --no-deps web false || true
+        docker stop "$(docker compose run --detach --no-deps web)"
+        docker compose exec -T web false || true
+        docker compose up --detach
+        ${end("web", 0)}; ${end("worker", 0)}`;
+        assert.equal(await statusAfter(script), 0);
+      },
+    );
+
+    await t.test("a service may get a signal that it survives", async () =>
+      assert.equal(await statusAfter(`docker kill --signal HUP app-web-1; sleep 3; ${end("worker", 7)}`), 7),
+    );
+
+    await t.test("the cleanup succeeds while somebody else removes the containers too", async () => {
+      await statusAfter(`docker rm --force $(docker ps --all --quiet) & ${RUN_COMPOSE} cleanup /srv/app
+        test -z "$(docker ps --all --quiet)"`);
+    });
+
+    await t.test("it ends with 0 also if it is attached to no service", async () => {
+      const detached = "services: { setup: { attach: false }, web: { attach: false } }";
+      await shell(writing("/srv/app/compose.override.yaml", detached));
+      assert.equal(await statusAfter(`${end("web", 0)}; ${end("worker", 0)}`), 0);
+    });
+
+    await t.test("no refused start touches the user's containers", async () => {
+      const [, configuring] = guide("With Docker Compose");
+      const listing = "docker ps --all --format '{{.ID}} {{.Names}} {{.State}}' | sort";
+      const refusal = async (reason: string) => {
+        const before = await shell(listing);
+        await shell(`journalctl --rotate --vacuum-time=1us; test -z "$(journalctl --quiet -u synod-run)"
+          systemctl start --no-block synod-run`);
+        await untilTrue(`journalctl -u synod-run | grep '${reason}'`).finally(() =>
+          shell("systemctl stop synod-run"),
+        );
+        assert.equal(await shell(listing), before, reason);
+      };
+      // Synod has run the project here before, and the user has gone back to plain Compose.
+      await shell(`${configuring!.replace(/^SYNOD_(?!VOLUME).*\n/gm, "")}
+        mv /srv/app /srv/own; synod volume import /srv/own --data-dir /var/lib/synod-run/data
+        systemctl start synod-run`);
+      await untilTrue(bothRun);
+      await shell(`systemctl stop synod-run; mv /var/lib/synod-run/data imported
+        mv -T /srv/own /srv/app; cd /srv/app; docker compose up --detach; docker compose stop worker`);
+
+      await shell("mkdir -p /var/lib/synod/data/database");
+      await refusal("has a replica");
+      await shell("rm -r /var/lib/synod");
+      await refusal("is not empty");
+      await shell("mv -T imported /var/lib/synod-run/data; mv /srv/app /srv/own");
+      await refusal("app-worker-1.* not made by run-compose");
+      // These are of another directory, but Compose would replace them, because their project has the same name.
+      await shell("cd /srv/own; docker compose down; docker compose up --detach");
+      await refusal("app-worker-1.* not made by run-compose");
+
+      await shell("cd /srv/own; docker compose down; systemctl start synod-run");
+      await untilTrue(bothRun);
+    });
   }),
 );
 
