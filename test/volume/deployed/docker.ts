@@ -1,10 +1,13 @@
 // The Dockerfiles and the recipes for Docker under a real engine and real systemd, by the commands of the manual.
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { ROOT } from "../../support/checkout.js";
 import { blocksOf } from "../../support/document-examples.js";
 import { start } from "../../support/process.js";
+import { RELEASES } from "../../system/cluster/earlier-release.js";
 import { HOSTS } from "../hosts.js";
 import {
   APP_UID,
@@ -145,7 +148,7 @@ test("an existing Compose file moves in, and runs one container at a time", { ti
       await uploads.add(otherThan(owner), "during-outage");
       await machines.boot(owner);
       await settle(machines);
-      assert.equal(await machines.shell(owner, "docker ps --all --quiet; ls -A /srv/app"), "");
+      assert.equal(await machines.shell(owner, "docker ps --all --quiet; test ! -e /srv/app"), "");
     });
 
     await step("the container dies", async () => {
@@ -237,7 +240,11 @@ services:
     depends_on: { setup: { condition: service_completed_successfully } }
   worker:${WAITING}
     attach: false`;
-const RUN_COMPOSE = "/opt/synod/deploy/run-compose";
+const RUN_COMPOSE = "/opt/synod/deploy/run-compose --claim";
+const DROP_IN = "/etc/systemd/system/synod-run.service.d/compose.conf";
+
+const fileOfRelease090 = (path: string) =>
+  execFileSync("git", ["show", `${RELEASES["0.9.0"].commit}:${path}`], { cwd: ROOT, encoding: "utf8" });
 
 test("run-compose watches its own containers, and leaves the user's alone", { timeout: 1_200_000 }, (t) =>
   withMachines(INSTALL, async (machines) => {
@@ -353,6 +360,53 @@ test("run-compose watches its own containers, and leaves the user's alone", { ti
 
       await shell("cd /srv/own; docker compose down; systemctl start synod-run");
       await untilTrue(bothRun);
+    });
+
+    /** The script must lead to new containers, which run. */
+    const replaceContainers = async (script: string) => {
+      const before = (await shell("docker ps --all --quiet")).match(/\w+/g) ?? [];
+      await shell(script);
+      await machines.until(async () => {
+        const now = await shell("docker ps --all --quiet");
+        return !before.some((container) => now.includes(container));
+      });
+      await untilTrue(bothRun);
+    };
+    await shell(`rm /srv/app/compose.override.yaml; useradd --system app`);
+
+    for (const user of ["root", "app"])
+      await t.test(
+        `what release 0.9.0 has started as ${user} is upgraded, and then its drop-in`,
+        async () => {
+          await replaceContainers(`systemctl stop synod-run; rm -rf /var/lib/synod-compose
+          ${user === "root" ? "" : `echo SYNOD_USER=${user}:docker >>/etc/synod/run.env`}
+          ${writing("/opt/synod/deploy/run-compose", fileOfRelease090("deploy/run-compose"))}
+          ${writing(DROP_IN, fileOfRelease090("deploy/synod-run-compose.conf"))}
+          systemctl daemon-reload; systemctl start synod-run`);
+          await replaceContainers(`tar -xzf /mnt/release/*-linux-x64.tar.gz -C /opt/synod --strip-components=1
+          systemctl restart synod-run`);
+          // The script of release 0.9.0 would overlook this.
+          await replaceContainers("docker stop app-worker-1");
+
+          await replaceContainers(`cp /opt/synod/deploy/synod-run-compose.conf ${DROP_IN}
+          systemctl daemon-reload; systemctl restart synod-run`);
+          await shell(`pgrep --uid ${user} --full '^/bin/sh ${RUN_COMPOSE} up'`);
+          await replaceContainers("docker stop app-worker-1");
+          await replaceContainers("systemctl kill --kill-whom=main --signal=KILL synod-run");
+        },
+      );
+
+    await t.test("a user who cannot write the claim is told what to do", async () => {
+      const left = "systemctl stop synod-run; docker ps --all --quiet; ls -A /var/lib/synod-compose";
+      assert.equal(await shell(left), "");
+      const up = `${RUN_COMPOSE} up /srv/own`;
+      const { status, stderr } = await machines.attempt(
+        1,
+        `chgrp root /var/lib/synod-compose; runuser -u app -g docker -- ${up}`,
+      );
+      assert.equal(status, 1);
+      const [, remedy] = /The user app cannot write .* run: (.*)/.exec(stderr) ?? assert.fail(stderr);
+      await replaceContainers(`${remedy}; systemd-run --uid app --gid docker ${up}`);
     });
   }),
 );
