@@ -9,6 +9,7 @@ export const GUIDE = "docs/volume/guide.md";
 export const [INSTALL = ""] = blocksOf("docs/install.md", "sh", "## The release archive");
 export const APP_UID = 990;
 const TOKEN = "a".repeat(32);
+export const OTHER_TOKEN = "b".repeat(32);
 
 /**
  * It keeps each upload as a file, which it never syncs. With the file `slow`, it takes a while to stop. While it runs,
@@ -38,6 +39,8 @@ export function guide(heading: string): string[] {
     block
       .replace("the secret", "s".repeat(32))
       .replace("the token", TOKEN)
+      .replace("another secret", "t".repeat(32))
+      .replace("another token", OTHER_TOKEN)
       .replaceAll("s3://bucket/app/", "/mnt/backups"),
   );
 }
@@ -75,8 +78,9 @@ export async function ask(
   host: number,
   method = "GET",
   path = "",
+  port = 8080,
 ): Promise<Answer | null> {
-  const url = `http://${hosts.address(host)}:8080/${path}`;
+  const url = `http://${hosts.address(host)}:${port}/${path}`;
   return fetch(url, { method, headers: { connection: "close" }, signal: AbortSignal.timeout(20_000) })
     .then((response) => response.json() as Promise<Answer>)
     .catch(() => null);

@@ -1,5 +1,6 @@
 // Three Debian machines with real systemd and Docker, as containers on the network of `Hosts`. They need root.
 import assert from "node:assert/strict";
+import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../support/checkout.js";
@@ -10,7 +11,7 @@ import { HOSTS, type Hosts, withHosts } from "../hosts.js";
 import { CACHE } from "../installing.js";
 
 const PACKAGES =
-  "systemd,systemd-sysv,dbus,systemd-container,sudo,curl,iproute2,openssl,libstdc++6,procps,docker.io";
+  "systemd,systemd-sysv,dbus,systemd-container,sudo,curl,iproute2,openssl,libstdc++6,procps,cron,rsync,docker.io";
 const CGROUPS = "/sys/fs/cgroup";
 /** systemd and Docker manage the groups beneath the machine's own: in one hierarchy, or in one for each controller. */
 const HIERARCHIES = existsSync(join(CGROUPS, "cgroup.procs"))
@@ -39,9 +40,9 @@ ExecStartPre=find ${CGROUPS} -maxdepth 1 -type d -exec mount -o remount,bind,rw 
 Environment="DOCKER_OPTS=--default-address-pool base=203.0.113.0/24,size=28"
 `;
 
-/** Resolves with the root of a small Debian system, which is built once for a checkout. */
+/** Resolves with the root of a small Debian system, which is built once for a checkout and a list of packages. */
 export async function debianRoot(): Promise<string> {
-  const root = join(CACHE, "debian");
+  const root = join(CACHE, `debian-${createHash("sha256").update(PACKAGES).digest("hex").slice(0, 8)}`);
   if (existsSync(root)) return root;
   rmSync(`${root}.part`, { recursive: true, force: true });
   mkdirSync(CACHE, { recursive: true });

@@ -7,8 +7,10 @@ import {
   APP_UID,
   applicationOf,
   ask,
+  GUIDE,
   guide,
   INSTALL,
+  OTHER_TOKEN,
   otherThan,
   settle,
   startAll,
@@ -22,6 +24,10 @@ const unpack = (release: number) =>
   `mkdir -p /srv/app/releases/${release}; ${writing(`/srv/app/releases/${release}/app.js`, applicationOf(release))}`;
 /** The unit runs `npm start`, and these machines have no npm. */
 const NPM = `printf '#!/bin/sh\\nexec /opt/synod/lib/node/bin/node current/app.js\\n' | install /dev/stdin /usr/local/bin/npm`;
+const CRON_AND_TOOLS = "Cron jobs and the application's tools";
+const REPORT = `require("fs").writeFileSync("data/report", "");
+console.log(require("os").userInfo().username, process.cwd(), process.env.NODE_ENV);`;
+const WIKI = applicationOf(1).replace("/srv/app", "/srv/wiki").replace("3000", "3001");
 
 test("the guide of the volume can be followed from moving in to leaving", { timeout: 900_000 }, (t) =>
   withMachines(INSTALL, async (machines) => {
@@ -42,6 +48,78 @@ test("the guide of the volume can be followed from moving in to leaving", { time
       await machines.onAll(`cat >>/etc/synod/run.env <<END\n${guide("Back up")[0]}END`);
       assert.match(await startAll(machines), /machine1/);
       for (const host of HOSTS) await uploads.add(host, `through-${host}`);
+    });
+
+    await step("a cron job mirrors the files on the owner, and does nothing on a standby", async () => {
+      const [line = ""] = blocksOf(GUIDE, "text", `## ${CRON_AND_TOOLS}`);
+      const everyMinute = `${line.trimEnd().replace(/^\S+ \S+/, "* *")}; touch /tmp/job-has-run`;
+      const owner = await settle(machines);
+      // The machines share /mnt, so the link gives each a mirror of its own.
+      await machines.shell(1, "chmod 755 /mnt; ln -s /var/mirror /mnt/mirror");
+      await machines.onAll(`install -d -o app /var/mirror; touch /var/mirror/earlier
+        ${writing("/etc/cron.d/app", everyMinute)}`);
+      for (const host of HOSTS) {
+        await machines.until(async () => (await machines.attempt(host, "rm /tmp/job-has-run")).status === 0);
+        const files = await machines.shell(
+          host,
+          "rm /etc/cron.d/app; find /var/mirror -type f -printf '%u %P\\n'",
+        );
+        assert.deepEqual(
+          files.trimEnd().split("\n").sort(),
+          host === owner ? uploads.names.map((name) => `app uploads/${name}`) : ["root earlier"],
+        );
+      }
+      assert.match(await machines.shell(owner, "journalctl -u cron"), /\(app\) CMD \(findmnt/);
+      await machines.shell(otherThan(owner), "test ! -e /srv/app/data");
+    });
+
+    await step("a tool has the command's user, directory and variables", async () => {
+      const [running] = guide(CRON_AND_TOOLS);
+      const owner = await settle(machines);
+      await machines.onAll(`ln -s /opt/synod/lib/node/bin/node /usr/local/bin; mkdir /srv/app/tools
+        ${writing("/srv/app/tools/report.js", REPORT)}`);
+      assert.equal(await machines.shell(owner, running!), "app /srv/app production\n");
+      assert.equal(await machines.shell(owner, "stat -c %U /srv/app/data/report"), "app\n");
+      assert.match((await machines.attempt(otherThan(owner), running!)).stderr, /ENOENT/);
+    });
+
+    await step("a second application runs beside the first, and each fails over by itself", async () => {
+      /** By machine, and empty where the user's application does not run. */
+      const processesOf = (user: string) => machines.onAll(`pgrep -u ${user} -f app.js || true`);
+      const pages: string[] = [];
+      const addPage = async (host: number, name: string) => {
+        pages.push(name);
+        const answer = await machines.until(() => ask(machines, host, "PUT", name, 8081));
+        assert.deepEqual(answer.uploads, pages.sort());
+      };
+      await machines.onAll(`useradd --system wiki; mkdir -p /srv/wiki/current
+        ${writing("/srv/wiki/current/app.js", WIKI)}${guide("A second application")[0]}`);
+      for (const host of HOSTS) await addPage(host, `page-${host}`);
+
+      for (const [unit, otherUser] of [
+        ["synod-wiki", "app"],
+        ["synod-run", "wiki"],
+      ] as const) {
+        const owner = await settle(machines);
+        if ((await processesOf("wiki"))[owner - 1] === "")
+          await machines.shell(
+            owner,
+            `SYNOD_ADMIN_TOKEN=${OTHER_TOKEN} synod admin http://127.0.0.1:9101 switchover machine${owner}`,
+          );
+        await addPage(owner, `before-${unit}`);
+        const others = await processesOf(otherUser);
+        assert.notEqual(others[owner - 1], "");
+
+        await machines.shell(
+          owner,
+          `systemctl kill --kill-whom=main --signal=KILL ${unit}; systemctl stop ${unit}`,
+        );
+        await addPage(otherThan(owner), `without-${unit}`);
+        await uploads.add(otherThan(owner), `without-${unit}`);
+        assert.deepEqual(await processesOf(otherUser), others);
+        await machines.shell(owner, `systemctl start ${unit}`);
+      }
+      await machines.onAll("systemctl disable --now synod-wiki");
     });
 
     await step("the supervisor of the owner is killed, and systemd starts it again", async () => {
@@ -109,7 +187,7 @@ test("the guide of the volume can be followed from moving in to leaving", { time
       await machines.shell(owner, disabling!);
       // The others still have a majority, but must confirm nothing more.
       assert.equal(await ask(machines, otherThan(owner), "PUT", "too-late"), null);
-      await machines.onAll(disabling!);
+      await machines.onAll(`${disabling}test ! -e /srv/app/data`);
       await machines.shell(owner, extracting!);
       await machines.shutDown(owner);
       await machines.boot(owner);
