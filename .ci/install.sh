@@ -127,6 +127,11 @@ need_etcd_programs() {
   unless_found_conda weed seaweedfs=4.18
 }
 
+need_firewall() {
+  unless_found iptables iptables
+  unless_found nft nftables
+}
+
 need_fuse() {
   unless_found fusermount3 fuse3
   unless_found ip iproute2

@@ -10,6 +10,7 @@ export type Need =
   | "debootstrap"
   | "deploy"
   | "etcd_programs"
+  | "firewall"
   | "fuse"
   | "go"
   | "node22"
@@ -34,7 +35,7 @@ export interface Part {
 }
 
 export const CORE: Part = {
-  needs: ["fuse"],
+  needs: ["firewall", "fuse"],
   commands: ["npm run check:read", "on_node20 npm test"],
   tests: [
     "verify/*/regressions.",

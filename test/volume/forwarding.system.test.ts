@@ -13,23 +13,10 @@ import { scratchFolder } from "../support/scratch-folder.js";
 import { SEED } from "../support/seeded.js";
 import { until } from "../support/until.js";
 import { conversations } from "./conversations.js";
-import { CLIENT, HOSTS, type Hosts, Port, withHosts } from "./hosts.js";
+import { CLIENT, HOSTS, nodeScript, ownerAndStandby, Port, withHosts } from "./hosts.js";
 
 const PEER = join(ROOT, "test/volume/scripted-peer.py");
 const CONVERSATIONS = 140;
-
-async function ownerAndStandby(hosts: Hosts) {
-  for (const host of HOSTS) hosts.start(host);
-  await hosts.untilSound();
-  const owner = await hosts.owner();
-  return [owner, ...HOSTS.filter((host) => host !== owner)] as [number, number, number];
-}
-
-function nodeScript(source: string): string {
-  const file = join(scratchFolder(), "server.cjs");
-  writeFileSync(file, source);
-  return `exec ${JSON.stringify(process.execPath)} ${file}`;
-}
 
 test("seeded conversations go the same way directly, through the owner and through a standby", () => {
   const scripts = conversations(SEED, CONVERSATIONS);

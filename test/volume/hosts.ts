@@ -206,3 +206,18 @@ export async function withHosts(deployment: Deployment, use: (hosts: Hosts) => P
     await hosts.close();
   }
 }
+
+/** Starts all three, and resolves with the owner, followed by the standbys. */
+export async function ownerAndStandby(hosts: Hosts): Promise<[number, number, number]> {
+  for (const host of HOSTS) hosts.start(host);
+  await hosts.untilSound();
+  const owner = await hosts.owner();
+  return [owner, ...HOSTS.filter((host) => host !== owner)] as [number, number, number];
+}
+
+/** A script for a `Deployment`, which runs this source with Node.js. */
+export function nodeScript(source: string): string {
+  const file = join(scratchFolder(), "server.cjs");
+  writeFileSync(file, source);
+  return `exec ${JSON.stringify(process.execPath)} ${file}`;
+}

@@ -205,7 +205,7 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     supervised.supervisor = supervisor;
     forwarder.serve(supervisor, ports.peers);
     const watching = [
-      keepReporting(plan, supervisor, checks, reporter),
+      keepReporting(plan, supervisor, checks, reporter, forwarder),
       checks.watchCommand(),
       checks.watchRelay(forwarder),
     ];
@@ -258,6 +258,7 @@ async function keepReporting(
   supervisor: Supervisor,
   checks: MachineChecks,
   reporter: Reporter,
+  forwarder: Forwarder,
 ): Promise<never> {
   for (; ; await sleep(clock, CHECK_MS)) {
     checks.recheckStuck();
@@ -269,5 +270,6 @@ async function keepReporting(
     }
     reporter.check(supervisor, plan.healthCheck !== null);
     reporter.alarm("forwards", checks.forwardMismatch);
+    reporter.alarm("firewall", forwarder.firewallAlarm);
   }
 }

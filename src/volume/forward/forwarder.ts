@@ -1,6 +1,6 @@
 // The forwarded ports of one supervisor. A new connection is held until a command listens: on this machine, where it
 // passes the gate, or on the owner's, to which it is relayed.
-import { createServer, isIP, type Server, type Socket } from "node:net";
+import { createServer, isIP, type Server, Socket } from "node:net";
 import type { Clock } from "../../base/clock.js";
 import {
   type HostPort,
@@ -16,6 +16,7 @@ import type { Peers } from "../ownership/peers.js";
 import type { Supervisor } from "../ownership/supervisor.js";
 import type { Term } from "../ownership/term.js";
 import { BACKLOG_LIMITS, Backlog } from "./backlog.js";
+import { BlockedClients } from "./blocked-clients.js";
 import { Client } from "./client.js";
 import { Gate } from "./gate.js";
 import { describeForward, forwardFor } from "./matching.js";
@@ -23,7 +24,7 @@ import { type Hello, type Relay, Reply } from "./relay.js";
 import type { ClientAddresses, SocketControl } from "./socket-control.js";
 import { SourcePorts } from "./source-ports.js";
 import { Splice, type SplicePorts } from "./splice.js";
-import { connectToTarget, SOCKET_OPTIONS, type TargetPorts } from "./target.js";
+import { Blocked, connectToTarget, isStillBlocked, SOCKET_OPTIONS, type TargetPorts } from "./target.js";
 
 const HOLD_MS = 60_000;
 const FIRST_PAUSE_MS = 10;
@@ -32,6 +33,8 @@ const MAX_PAUSE_MS = 200;
 const LAST_ANSWERS_MS = 500;
 /** A former owner that is silent for so long is dead or stuck. One that has released still delivers its answers. */
 const FORMER_OWNER_SILENCE_MS = 2000;
+/** Before a blocked client is reset. The status has the alarm by then, and a client that tries again does so slowly. */
+const BLOCKED_PAUSE_MS = 1500;
 const SWEEP_MS = 500;
 const PROBE_TIMEOUT_MS = 6000;
 
@@ -80,6 +83,7 @@ export class Forwarder {
   /** The connections to owners, with their claims. Each has its splice once the owner has accepted it. */
   readonly #relayed = new Map<Socket, { readonly claim: string; splice: Splice | null }>();
   readonly #watchedTerms = new WeakSet<Term>();
+  readonly #blocked: BlockedClients;
   #cluster: { readonly supervisor: Supervisor; readonly peers: Peers } | null = null;
   /** That of the owner at the last sweep. */
   #lastClaim: string | null = null;
@@ -93,6 +97,12 @@ export class Forwarder {
       ),
     );
     this.#ports = { ...options, backlog, sourcePorts: new SourcePorts(options.control) };
+    // The firewall of a standby harms no client.
+    this.#blocked = new BlockedClients(
+      options.clock,
+      async (blocked) =>
+        this.#cluster?.supervisor.term?.isOwner === true && isStillBlocked(blocked, options.clientAddresses!),
+    );
     this.#stopSweeping = every(options.clock, SWEEP_MS, () => this.#sweep());
     if (options.relay !== null)
       options.relay.onHello = (socket, hello) => void this.#takeRelayed(socket, hello);
@@ -144,6 +154,11 @@ export class Forwarder {
   get ownerClaim(): string | null {
     const supervisor = this.#cluster?.supervisor;
     return (supervisor?.term?.isOwner ? supervisor.term : supervisor?.tenure)?.claim ?? null;
+  }
+
+  /** Null unless a firewall keeps clients from the command on this machine (M17). */
+  get firewallAlarm(): string | null {
+    return this.#blocked.alarm;
   }
 
   /** Tries the way to the present owner. */
@@ -274,6 +289,12 @@ export class Forwarder {
     const { clearance } = term;
     if (clearance === null) return notRunning;
     const server = await connectToTarget(target, client.origin, this.#ports);
+    if (server instanceof Blocked) {
+      void this.#blocked.watch(server);
+      await sleep(this.#options.clock, BLOCKED_PAUSE_MS);
+      this.#turnAway(client, term, reply);
+      return null;
+    }
     if (server instanceof Error)
       return `the command cannot be reached at ${hostPortText(target)} (${causeOf(server)}): make it listen there, or correct --forward`;
     if (term.clearance !== clearance || client.isGone) {
@@ -284,6 +305,16 @@ export class Forwarder {
     if (reply !== null) client.socket.write(reply);
     this.#join(client, server, term, new Gate(clearance));
     return null;
+  }
+
+  /**
+   * A standby tries again after anything but an acceptance, whatever its release is. So the client is accepted, and
+   * joined to a broken connection, which resets it once the reply has arrived.
+   */
+  #turnAway(client: Client, term: Term, reply: Uint8Array | null): void {
+    if (client.isGone) return;
+    if (reply !== null) client.socket.write(reply);
+    this.#join(client, new Socket().destroy(), term, null);
   }
 
   #join(client: Client, server: Socket, term: Term | null, gate: Gate | null): Splice {

@@ -18,6 +18,8 @@ export interface SocketControl {
 export interface ClientAddresses {
   /** A socket that is not connected yet. Port 0 is any. Throws an error with the `code` of the system. */
   socketAt(source: HostPort): Socket;
-  /** A connection has had no reply, so somebody may have removed the route for replies. */
-  repairRoutes(): void;
+  /** A connection has had no reply, so somebody may have removed the route for replies. Never rejects. */
+  repairRoutes(): Promise<void>;
+  /** How many packets the listening sockets of this machine have dropped, as for a full queue. Null if unknown. */
+  listenDrops(): number | null;
 }

@@ -1,6 +1,6 @@
 // Connects to the port of the command. Rule: a remote client never looks local, because programs trust loopback. So
 // the connection comes from the client's own address (M17), or else from that at which it or its relay has arrived.
-import { connect, isIP, type Socket } from "node:net";
+import { connect, isIP, Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { type HostPort, isLoopback } from "../../base/host-port.js";
 import { codeOf } from "../../base/thrown.js";
@@ -9,6 +9,9 @@ import { isPortUnusable, type SourcePorts } from "./source-ports.js";
 
 /** The queue of a program that accepts nothing may be full. */
 const CONNECT_TIMEOUT_MS = 3000;
+const REFUSED = "ECONNREFUSED";
+/** How an attempt fails at a firewall: it gets no reply, a reset, or an error of ICMP. */
+const FIREWALL_CODES: readonly unknown[] = [undefined, REFUSED, "EHOSTUNREACH", "ENETUNREACH", "EACCES"];
 const KEEP_ALIVE_MS = 30_000;
 /** For every socket of a forwarded connection. Keep-alives find one whose other side has vanished. */
 export const SOCKET_OPTIONS = {
@@ -34,6 +37,19 @@ export interface TargetPorts {
   warn(text: string): void;
 }
 
+/** Connections from this client's address fail, although those from loopback pass. */
+export class Blocked extends Error {
+  readonly clientHost: string;
+  /** Its host is an IP address. */
+  readonly target: HostPort;
+
+  constructor(clientHost: string, target: HostPort, cause: Error) {
+    super(`${clientHost} is blocked`, { cause });
+    this.clientHost = clientHost;
+    this.target = target;
+  }
+}
+
 /** The addresses of a target, whose host is an IP address, or `localhost` for both families. */
 export function addressesOf({ host, port }: HostPort): HostPort[] {
   return (host === "localhost" ? ["::1", "127.0.0.1"] : [host]).map((each) => ({ host: each, port }));
@@ -41,15 +57,12 @@ export function addressesOf({ host, port }: HostPort): HostPort[] {
 
 export async function isListening(target: HostPort): Promise<boolean> {
   for (const address of addressesOf(target)) {
-    const outcome = await untilConnected(() => connect(address));
-    if (outcome instanceof Error) continue;
-    outcome.destroy();
-    return true;
+    if ((await knock(address)) === null) return true;
   }
   return false;
 }
 
-/** Resolves with the last error, if all attempts fail. */
+/** Resolves with the last error, if all attempts fail. After a `Blocked`, further attempts are of no use. */
 export async function connectToTarget(
   target: HostPort,
   origin: Origin,
@@ -61,7 +74,10 @@ export async function connectToTarget(
   const ofSameFamily = addresses.find(({ host }) => isIP(host) === isIP(client?.host ?? ""));
   if (ofSameFamily !== undefined) {
     const outcome = await connectAs(client!, ofSameFamily, clientAddresses!, sourcePorts);
-    if (!(outcome instanceof Error) || codeOf(outcome) !== "ECONNREFUSED") return outcome;
+    if (!(outcome instanceof Error)) return outcome;
+    // A refusal may also come from a firewall, and then the client must not get in from another address.
+    if (!isRefusal(outcome) || !isRefusal(await knock(ofSameFamily)))
+      return connectAgainAs(client!, ofSameFamily, outcome, clientAddresses!, sourcePorts);
     failure = outcome;
     addresses = addresses.filter((address) => address !== ofSameFamily);
   }
@@ -86,6 +102,37 @@ export async function connectToTarget(
   return failure;
 }
 
+/** The command gets an empty connection from that client's address, but only once the firewall lets it pass. */
+export async function isStillBlocked(
+  { clientHost, target, cause }: Blocked,
+  addresses: ClientAddresses,
+): Promise<boolean> {
+  await addresses.repairRoutes();
+  const failure = await knock(target, () => addresses.socketAt({ host: clientHost, port: 0 }));
+  return failure !== null && codeOf(failure) === codeOf(cause);
+}
+
+/** Blames a firewall if the attempt fails in the same way again, and nothing else explains that. */
+async function connectAgainAs(
+  client: HostPort,
+  target: HostPort,
+  firstFailure: Error,
+  addresses: ClientAddresses,
+  sourcePorts: SourcePorts,
+): Promise<Socket | Error> {
+  if (!isRefusal(firstFailure)) await addresses.repairRoutes();
+  const dropsBefore = addresses.listenDrops();
+  const outcome = await connectAs(client, target, addresses, sourcePorts);
+  if (!(outcome instanceof Error)) return outcome;
+  const code = codeOf(outcome);
+  if (code !== codeOf(firstFailure) || !FIREWALL_CODES.includes(code)) return outcome;
+  // A command with a full queue is as silent as a firewall, but the kernel counts what it drops for that reason.
+  if (dropsBefore === null || addresses.listenDrops() !== dropsBefore) return outcome;
+  const plainFailure = await knock(target);
+  const isPlainAnswered = plainFailure === null || (isRefusal(plainFailure) && !isRefusal(outcome));
+  return isPlainAnswered ? new Blocked(client.host, target, outcome) : outcome;
+}
+
 async function connectAs(
   client: HostPort,
   target: HostPort,
@@ -93,11 +140,21 @@ async function connectAs(
   sourcePorts: SourcePorts,
 ): Promise<Socket | Error> {
   const dial = (port: number): Socket => addresses.socketAt({ host: client.host, port }).connect(target);
-  let outcome = await untilConnected(() => dial(client.port));
+  const outcome = await untilConnected(() => dial(client.port));
   // A client on this machine has that port itself.
-  if (isPortUnusable(outcome)) outcome = await untilConnected(() => sourcePorts.connect(dial));
-  if (outcome instanceof Error && codeOf(outcome) !== "ECONNREFUSED") addresses.repairRoutes();
-  return outcome;
+  return isPortUnusable(outcome) ? untilConnected(() => sourcePorts.connect(dial)) : outcome;
+}
+
+/** Makes an empty connection. Resolves with its failure, or with null. */
+async function knock(target: HostPort, newSocket = (): Socket => new Socket()): Promise<Error | null> {
+  const outcome = await untilConnected(() => newSocket().connect(target));
+  if (outcome instanceof Error) return outcome;
+  outcome.destroy();
+  return null;
+}
+
+function isRefusal(failure: Error | null): boolean {
+  return codeOf(failure) === REFUSED;
 }
 
 /** A relay may arrive on loopback, or in the other family. Then any other address of this machine will do. */

@@ -2,7 +2,7 @@
 // the command's replies to that client, so a routing rule keeps those from the command's loopback port on this machine.
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { closeSync } from "node:fs";
+import { closeSync, readFileSync } from "node:fs";
 import { isIP, Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import { promisify } from "node:util";
@@ -94,7 +94,7 @@ export class RoutedClientAddresses implements ClientAddresses {
   }
 
   /** systemd-networkd, for one, deletes the rules that it does not know when it restarts. */
-  repairRoutes(): void {
+  async repairRoutes(): Promise<void> {
     if (this.#isClosed) return;
     this.#repairing ??= this.#addRoutes()
       .catch((error: unknown) =>
@@ -103,6 +103,22 @@ export class RoutedClientAddresses implements ClientAddresses {
       .finally(() => {
         this.#repairing = null;
       });
+    await this.#repairing;
+  }
+
+  listenDrops(): number | null {
+    try {
+      // One line has the names of the counters, and the next their values.
+      const [names = [], values = []] = readFileSync("/proc/net/netstat", "latin1")
+        .split("\n")
+        .filter((line) => line.startsWith("TcpExt:"))
+        .map((line) => line.split(" "));
+      const value = values[names.indexOf("ListenDrops")];
+      return value === undefined ? null : Number(value);
+    } catch {
+      // The process may have no descriptor left.
+      return null;
+    }
   }
 
   get #versions(): Set<Version> {
