@@ -310,6 +310,14 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     caughtBy: ofOwners("restartsHung", "never-recovers"),
   },
   {
+    name: "volume cured by a turn",
+    what: "M20: a sick machine forgets its limit when the volume returns to it",
+    file: SUPERVISOR,
+    find: "this.#sickness = this.term.sickness;",
+    replace: "",
+    caughtBy: ofOwners("restartsHung", "sick-again"),
+  },
+  {
     name: "volume limit stays",
     what: "M20: start-command does not lift the limit of a restart",
     file: TERM_STATE,

@@ -113,6 +113,7 @@ export class FlawedMachines {
         flaws.isMistyped ||
         flaws.isBeingRemoved ||
         flaws.hasHadStuckProcess ||
+        flaws.hasHadUnhealthyCommand ||
         flaws.ofStart === "keeperHangs";
       Object.assign(flaws, new Flaws(this.#pathOf(machine)));
       if (needsRestart && stage.world.ids.includes(machine)) await this.#restart(machine);

@@ -27,6 +27,8 @@ export class Flaws {
   /** Until then, a process of an earlier term cannot be killed. */
   stuckUntil = 0;
   hasHadStuckProcess = false;
+  /** Its supervisor remembers that for ten minutes. */
+  hasHadUnhealthyCommand = false;
   /** What its next supervisor gets as `--volume`. */
   volumePath: string;
   /** That path is a typing error, so the command keeps its files on the local disk. */

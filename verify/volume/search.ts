@@ -39,6 +39,12 @@ export const search: Search = {
       hasHealthCheck: true,
       sickness: "neverReady",
     },
+    "sick-again": {
+      isSupervised: true,
+      lastTrial: "sickAgain",
+      hasHealthCheck: true,
+      hasStartTimeout: false,
+    },
     "flawed-starts": { isSupervised: true, lastTrial: "flawedStarts", hasStartTimeout: true },
     "late-failure": { isSupervised: true, lastTrial: "flawedStarts", ownersFlaw: "endsBeforeReady" },
     "flawed-then-unfit": { isSupervised: true, lastTrial: "flawedThenUnfit" },

@@ -94,10 +94,8 @@ export class SimulatedWorkplace implements Workplace {
   /** Settles when the last command and its cleanup have ended. */
   #exited: Promise<unknown> = Promise.resolve();
   #isEnded = false;
-  /** How long the last command that became ready has needed for that. */
+  /** How long the last command of this term that became ready has needed for that. */
   #lastStartMs = 0;
-  /** Whether a command of this term has been stopped for ill health. */
-  hasBeenUnhealthy = false;
   isReleased = false;
   /** A deploy has moved a link, so the command writes beside the volume from now on. */
   hasMoved = false;
@@ -203,10 +201,12 @@ export class SimulatedWorkplace implements Workplace {
 
   /** Whether M20 allows the supervisor to stop this start now. A healthy start may only have waited for commits. */
   get hasMissedStartLimit(): boolean {
-    const { stage, settings } = this.#options;
+    const { stage, settings, flaws } = this.#options;
     const { startedAt, readyAt } = this.#run!;
     const now = stage.world.time.now();
-    const afterIllHealth = this.hasBeenUnhealthy ? settings.healthTimeoutMs! + 3 * this.#lastStartMs : NEVER;
+    const afterIllHealth = flaws.hasHadUnhealthyCommand
+      ? settings.healthTimeoutMs! + 3 * this.#lastStartMs
+      : NEVER;
     const limitMs = Math.min(settings.startTimeoutMs ?? NEVER, afterIllHealth);
     // Clocks drift, and a probe may just have failed when the command became ready.
     return now - startedAt >= 0.95 * limitMs && (this.isHung || now < readyAt + 2000);

@@ -37,6 +37,7 @@ export const VOLUME_SITUATIONS = [
   "an unfit machine takes over, since all are unfit",
   "a command that keeps hanging goes to another machine",
   "a command that never recovers goes to another machine",
+  "the volume returns to a sick machine, and leaves it again",
   "the command passes two flawed machines, and reaches the sound one",
   "an unfit owner passes over the machine that has failed last",
   "every machine tells how the command has last ended",

@@ -2,7 +2,7 @@
 // command that has run for a while on a calm cluster.
 import assert from "node:assert/strict";
 import type { CommandEnd } from "../../src/library/for-products/admin.js";
-import { FAILURES_PER_TURN, STEP_TIMEOUT_MS } from "../../src/volume/ownership/term-state.js";
+import { FAILURES_PER_TURN, MAX_PAUSE_MS, STEP_TIMEOUT_MS } from "../../src/volume/ownership/term-state.js";
 import { type FlawedMachines, HEALTH_TIMEOUT_MS, MOVE_MS, type Supervised } from "./flawed-machines.js";
 import { START_FLAWS, type StartFlaw } from "./flaws.js";
 import { FLAWED_START_MS, SICK_AFTER_MS } from "./simulated-workplace.js";
@@ -90,6 +90,28 @@ export function startTrials(run: Supervised, machines: FlawedMachines) {
           ? "a command that keeps hanging goes to another machine"
           : "a command that never recovers goes to another machine",
       );
+    },
+
+    /** The other machines are broken too, but only until each has had its turn. */
+    async sickAgain(): Promise<void> {
+      if (!hasHealthCheck) return;
+      const [owner, ...standbys] = await machines.settle();
+      const turnMs = FAILURES_PER_TURN * (VERDICT_MS + MAX_PAUSE_MS + 3000) + MOVE_MS;
+      machines.of(owner).ofStart = "neverReady";
+      for (const id of standbys) machines.of(id).ofStart = "cannotExecute";
+      commands.running!.hang();
+      await untilTrue(
+        () => commands.owners.includes(owner),
+        3 * turnMs,
+        "takesTurns: the volume does not return",
+      );
+      for (const id of standbys) machines.of(id).ofStart = null;
+      await untilTrue(
+        () => isReadyOn(standbys),
+        turnMs + MAX_PAUSE_MS,
+        "restartsHung: a sick machine keeps the command",
+      );
+      reach("the volume returns to a sick machine, and leaves it again");
     },
 
     async slowStart(): Promise<void> {

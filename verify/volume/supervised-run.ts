@@ -541,7 +541,7 @@ export class SupervisedRun {
     if (event.kind === "tookOver" && event.waitMs > 0) reach("a successor waits for the lease to end");
     if (event.kind === "unhealthy" && !workplace?.isHung)
       world.fail(new Error("leavesAlone: a healthy command is stopped"));
-    if (event.kind === "unhealthy") workplace!.hasBeenUnhealthy = true;
+    if (event.kind === "unhealthy") this.#machines.of(life.id).hasHadUnhealthyCommand = true;
     if (event.kind === "slowStart" && !workplace?.hasMissedStartLimit)
       world.fail(new Error("leavesAlone: a start is stopped within its limit"));
     if (event.kind === "tookOver") this.#commands.owners.push(life.id);

@@ -13,6 +13,7 @@ import { PortWatch } from "./port-watch.js";
 import type { OwnerEvent, SupervisorPorts } from "./ports.js";
 import { askBriefly, handoverMsOf } from "./switchover.js";
 import { Term } from "./term.js";
+import { NOT_SICK, RECOVERY_MS } from "./term-state.js";
 import { Turns } from "./turns.js";
 
 /** Supervisors that are stopped together get their signals within this time. */
@@ -46,6 +47,9 @@ export class Supervisor {
   #missedPath: string | null = null;
   /** As this supervisor has last read or written it. */
   #lastEnd: CommandEnd | null = null;
+  /** That of its last term. It ends once the command has gone ten minutes without a failure elsewhere (M20). */
+  #sickness = NOT_SICK;
+  #sickUntil = Number.NEGATIVE_INFINITY;
   #removedUntil = Number.NEGATIVE_INFINITY;
   /** Whether it had to give up while it was stopping, so that the command's last changes may be lost. */
   hasStoppedBadly = false;
@@ -133,6 +137,7 @@ export class Supervisor {
         term.leave(question.successor);
         return true;
       case "setStopped":
+        if (!question.isStopped) this.#sickness = { ...this.#sickness, isRestartLimited: false };
         if (!term?.isSettled) return false;
         term.setStopped(question.isStopped);
         return true;
@@ -166,10 +171,13 @@ export class Supervisor {
         { ...this.#ports, report: this.#onEvent },
         vacancy.last,
         `${runId}-${this.#claims}`,
+        clock.now() < this.#sickUntil ? this.#sickness : NOT_SICK,
       );
       const { hasOwned, status, mountFailure } = await this.term.ended;
       this.hasStoppedBadly = signal.aborted && this.term.hasGivenUp && this.term.hasRunCommand;
       this.#lastEnd = this.term.lastEnd ?? this.#lastEnd;
+      this.#sickness = this.term.sickness;
+      this.#sickUntil = clock.now() + RECOVERY_MS;
       this.term = null;
       if (hasOwned) this.#announceEnd();
       if (settings.isLone && mountFailure !== null) throw mountFailure.cause;
@@ -283,11 +291,13 @@ export class Supervisor {
     const tenure = await (this.tenure === null ? readTenure : readTenureAgain)(this.#ports.connection);
     if (tenure !== null) this.#lastEnd = (await readRuns(this.#ports.connection, tenure.format)).lastEnd;
     this.#hasRead = true;
+    const now = this.#ports.clock.now();
+    if (tenure !== null && tenure.failures > 0 && now < this.#sickUntil) this.#sickUntil = now + RECOVERY_MS;
     const before = this.#seen?.tenure;
     const isNewEpoch = tenure?.epoch !== before?.epoch;
     if (isNewEpoch) this.#watch.noteOwner();
     const isSame = this.#seen !== null && !isNewEpoch && tenure?.successor === before?.successor;
-    this.#seen = { tenure, since: isSame ? this.#seen!.since : this.#ports.clock.now() };
+    this.#seen = { tenure, since: isSame ? this.#seen!.since : now };
     return tenure;
   }
 

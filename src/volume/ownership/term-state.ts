@@ -22,7 +22,7 @@ export const KILL_TIMEOUT_MS = 10_000;
 /** For the steps that normally take a moment. It is longer than an owner repeats a commit that fails. */
 export const STEP_TIMEOUT_MS = 60_000;
 const FIRST_PAUSE_MS = 100;
-const MAX_PAUSE_MS = 30_000;
+export const MAX_PAUSE_MS = 30_000;
 const KILLED = 137;
 
 export type Phase =
@@ -90,7 +90,7 @@ export interface TermState {
   readonly restarts: number;
   /** How often in a row the command has failed, under any owner. */
   readonly failures: number;
-  /** Whether a health check was among those. */
+  /** Whether the command has been stopped for ill health on this machine, without ten healthy minutes since. */
   readonly isSick: boolean;
   /** Whether a start must be about as quick as the last one. On a machine that stays sick, it would never finish. */
   readonly isRestartLimited: boolean;
@@ -135,7 +135,12 @@ export interface Moment {
   readonly settings: Pick<Settings, "isLone" | "shutdownTimeoutMs" | "cleanupTimeoutMs">;
 }
 
-export function firstState(failures: number, isChosen: boolean): TermState {
+/** What a term passes on to the next one on its machine, to which the volume may return while that is still sick. */
+export type Sickness = Pick<TermState, "isSick" | "isRestartLimited" | "lastStartMs">;
+
+export const NOT_SICK: Sickness = { isSick: false, isRestartLimited: false, lastStartMs: 0 };
+
+export function firstState(failures: number, isChosen: boolean, sickness = NOT_SICK): TermState {
   return {
     phase: "claiming",
     successor: null,
@@ -146,9 +151,7 @@ export function firstState(failures: number, isChosen: boolean): TermState {
     status: null,
     restarts: 0,
     failures,
-    isSick: false,
-    isRestartLimited: false,
-    lastStartMs: 0,
+    ...sickness,
     isLeftBehind: false,
     isReleased: false,
   };
@@ -249,7 +252,7 @@ function afterTimeout(state: TermState, moment: Moment): Transition {
     case "pausing":
       return launch(state, moment);
     case "running": {
-      if (state.failures === 0) return stay(state);
+      if (state.failures === 0 && !state.isSick) return stay(state);
       const recovered = { ...state, failures: 0, isSick: false, isRestartLimited: false };
       return { state: recovered, actions: [{ kind: "forgetFailures" }] };
     }

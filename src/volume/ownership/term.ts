@@ -16,6 +16,7 @@ import {
   type HowEnded,
   next,
   type Phase,
+  type Sickness,
   startLimitOf,
   type TermAction,
   type TermEvent,
@@ -88,11 +89,15 @@ export class Term {
   readonly ended: Promise<Outcome>;
 
   /** `last` is null for a new volume. */
-  constructor(ports: SupervisorPorts, last: Tenure | null, claim: string) {
+  constructor(ports: SupervisorPorts, last: Tenure | null, claim: string, sickness: Sickness) {
     const { settings, peers } = ports;
     this.#ports = ports;
     this.claim = claim;
-    this.#state = firstState(settings.isLone ? 0 : (last?.failures ?? 0), last?.successor === peers.self);
+    this.#state = firstState(
+      settings.isLone ? 0 : (last?.failures ?? 0),
+      last?.successor === peers.self,
+      sickness,
+    );
     this.#epoch = (last?.epoch ?? 0) + 1;
     this.#earlierMs = last === null || last.successor !== null ? 0 : last.timeoutMs;
     this.#record = new TermRecord({ ...ports, ...this.#commitPorts }, this.#epoch);
@@ -128,6 +133,11 @@ export class Term {
   /** Whether it pauses after a failure of the command. */
   get isWaitingToRestart(): boolean {
     return this.#state.phase === "pausing";
+  }
+
+  get sickness(): Sickness {
+    const { isSick, isRestartLimited, lastStartMs } = this.#state;
+    return { isSick, isRestartLimited, lastStartMs };
   }
 
   get lastEnd(): CommandEnd | null {
