@@ -1,4 +1,4 @@
-// The guards of a supervisor stop what is broken, and leave alone what is sound (M8, M15, M18 to M20, M23).
+// A supervisor stops or moves a broken command, and leaves a healthy command running (M8, M15, M18 to M20, M23).
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";

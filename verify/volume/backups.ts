@@ -1,4 +1,4 @@
-// The backups from which a cluster on new machines starts: one of a running cluster, and the one that an import makes.
+// Makes the backup that a new cluster starts from, either by backing up a running cluster or by importing files.
 import { concatBytes } from "../../src/base/bytes.js";
 import { withBackupStream } from "../../src/library/node/rewind/backup-stream.js";
 import { createImported } from "../../src/volume/copy/imported-volume.js";

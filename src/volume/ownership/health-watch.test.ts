@@ -45,7 +45,7 @@ test("neither a slow start nor failures between successes count", async () => {
   assert.ok(at > 40_000 && at <= 49_000, String(at));
 });
 
-test("a check that passes runs three times in a timeout, which counts from the first one that fails", async () => {
+test("a passing check runs every third of the timeout, and the timeout starts at the first failure", async () => {
   const { at, probes } = await watch({ passes: (ms) => ms < 7000 });
   assert.deepEqual(probes.slice(0, 7), [0, 2000, 4000, 6000, 8000, 9000, 10_000]);
   assert.equal(at, 8000 + TIMEOUT_MS);

@@ -85,7 +85,7 @@ export class HealthWatch {
       }
       return null;
     };
-    // It counts ticks, so that a pause of this process, in which nobody has probed, counts as only one.
+    // No probes run while this process is paused, so we count ticks instead of elapsed time.
     const runOut = async (): Promise<string> => {
       for (let countedMs = 0; isOpen() && countedMs < limitMs(); ) {
         await sleep(clock, TICK_MS, decided.signal);

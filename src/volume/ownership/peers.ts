@@ -13,7 +13,7 @@ export interface Answers {
   readonly report: CommandReport;
   /** Whether it would take the volume now, if that were released to it. */
   readonly canOwn: boolean;
-  /** How long ago a term has last failed there, or null if none has. Only one that can own answers (M8). */
+  /** The time since a term last failed there, or null if none has. Only a member that can take over answers (M8). */
   readonly lastFailure: { readonly ageMs: number | null };
   /** The keys of the ports at which its command listens. */
   readonly commandPorts: readonly string[];

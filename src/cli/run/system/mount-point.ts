@@ -24,7 +24,7 @@ const OBSTACLES: Readonly<Record<string, string>> = {
 export interface BareMountPoint {
   /** Absolute, and without links. */
   readonly path: string;
-  /** Why the supervisor could not start or mount again without the directory, or null. */
+  /** Why removing the directory would be unsafe, or would break the next start or mount. Null if it may be removed. */
   readonly neededFor: string | null;
 }
 

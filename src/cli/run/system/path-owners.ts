@@ -38,7 +38,7 @@ export function canWrite({ uid, gid, mode }: Pick<Stats, "uid" | "gid" | "mode">
   );
 }
 
-/** As in /tmp, other users may take any free name there, but not one that is in use. */
+/** Whether it works like /tmp: other users can create entries there, but cannot replace existing ones. */
 export function isSharedFolder(place: string): boolean {
   const mode = statsOf(place)?.mode ?? 0;
   return (mode & STICKY) !== 0 && (mode & (GROUP_WRITES | OTHERS_WRITE)) !== 0;
