@@ -1,7 +1,7 @@
 // The state and messages as text, for reading traces, and a digest of the state, for comparing runs.
 
 import { EMPTY_DIGEST, mixBytes, mixNumber } from "../base/digest.js";
-import type { PaxosState } from "./roles/state.js";
+import type { PaxosState } from "./state.js";
 import { describeBallot, LAST_SLOT, type Slot } from "./terms/ballot.js";
 import { grantsLease } from "./terms/lease-terms.js";
 import type { Memberships } from "./terms/membership.js";

@@ -3,7 +3,7 @@
 export { describeMessage, describeValue } from "./describe.js";
 export { Paxos } from "./paxos.js";
 export type { Vote } from "./roles/acceptor-rules.js";
-export type { PaxosOptions, RecoveredState } from "./roles/state.js";
+export type { PaxosOptions, RecoveredState } from "./state.js";
 export { MemoryLog } from "./teaching/memory-log.js";
 export * from "./teaching/single-decree.js";
 export {

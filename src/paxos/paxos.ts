@@ -4,7 +4,7 @@
 import { assert, unreachable } from "../base/assert.js";
 import { allKnow } from "../base/protocol-versions.js";
 import { describeState, digestState } from "./describe.js";
-import { type PaxosOptions, PaxosState } from "./roles/state.js";
+import { type PaxosOptions, PaxosState } from "./state.js";
 import { changeMembers, syncedUpTo, watchChange } from "./steps/changing.js";
 import { forgetHandovers, watchDiskSpace } from "./steps/disk-space.js";
 import { onDigest, onFenced, onResynced, watchDigests } from "./steps/diverging.js";

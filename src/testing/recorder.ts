@@ -3,7 +3,7 @@
 import { encodeUtf8 } from "../base/utf8.js";
 import { isPromise } from "../library/machine/synchronous.js";
 import { Paxos } from "../paxos/paxos.js";
-import type { PaxosOptions } from "../paxos/roles/state.js";
+import type { PaxosOptions } from "../paxos/state.js";
 import { statusOf } from "../paxos/teaching/core-status.js";
 import type { ReplicaId, Slot } from "../paxos/terms/ballot.js";
 import type { Event } from "../paxos/terms/event.js";

@@ -1,7 +1,7 @@
 // The disk of a test replica. It can be compacted and damaged, and a crash keeps any prefix of what was not synced
 // (A7), down to single records of a turn.
 import assert from "node:assert/strict";
-import type { RecoveredState } from "../../src/paxos/roles/state.js";
+import type { RecoveredState } from "../../src/paxos/state.js";
 import { Disk, type Written } from "../../src/paxos/teaching/disk.js";
 import { LAST_SLOT, type Slot } from "../../src/paxos/terms/ballot.js";
 import type { ChosenEntry, Faulty } from "../../src/paxos/terms/message.js";

@@ -130,7 +130,8 @@ test("docs/internals/architecture.md has the layout of test/house/layers.ts", ()
   const parts = rows.map(([first]) => first!).filter((first) => first.includes("/"));
   for (const product of LAYOUT.order.src!) {
     const listed = parts.filter((part) => part.startsWith(`${product}/`));
-    const folders = (LAYOUT.order[`src/${product}`] ?? []).filter((part) => !part.endsWith(".ts"));
+    const ranked = LAYOUT.order[`src/${product}`] ?? LAYOUT.ranks[`src/${product}`]?.flat() ?? [];
+    const folders = ranked.filter((part) => !part.endsWith(".ts"));
     assert.deepEqual(
       listed,
       folders.map((part) => `${product}/${part}`),

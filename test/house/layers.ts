@@ -13,6 +13,12 @@ export interface Layout {
    * where no part may import them.
    */
   readonly order: Readonly<Record<string, readonly string[]>>;
+  /**
+   * For a folder whose parts call each other both ways, in place of `order`: its files from the top down. A file has
+   * the first rank with a pattern that fits, and may import that rank and those after it. A pattern is a file or a
+   * folder, in which `*` stands for any part of a name.
+   */
+  readonly ranks: Readonly<Record<string, readonly (readonly string[])[]>>;
   /** The only files that may import each folder `legacy`, which reads what only old releases have written. */
   readonly legacy?: Readonly<Record<string, readonly string[]>>;
   /** The folders in which each package may be imported. */
@@ -117,9 +123,25 @@ export const LAYOUT: Layout = {
     ),
     "src/playground": words("page model"),
     "src/transport": words("sockets grpc http2 tls proto"),
-    "src/paxos": words("teaching paxos.ts describe.ts steps roles cluster terms"),
     "verify/server": words("clients checks situations.ts"),
     "verify/sim": words("cli runs trials faults world observer history"),
+  },
+  ranks: {
+    "src/paxos": [
+      words("index.ts"),
+      words("teaching"),
+      words("paxos.ts"),
+      words("dispatch.ts turn.ts describe.ts"),
+      // An extension's steps may prepare, propose or step down, so they are above the steps of Paxos.
+      words("extensions/*/*steps.ts"),
+      words("steps"),
+      // The steps of Paxos call these, so they cannot call back.
+      words("extensions/*/hooks.ts"),
+      words("state.ts"),
+      words("roles extensions"),
+      words("cluster"),
+      words("terms"),
+    ],
   },
   legacy: {
     "src/cli/etcd/serve/legacy": inSource("cli/etcd/serve/serve-command.ts"),

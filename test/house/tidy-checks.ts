@@ -45,6 +45,10 @@ export function checkImports(files: readonly SourceFile[], layout: Layout): Find
       if (part !== null && !isEntrance && !order.includes(part))
         findings.push(`${path}:1: test/house/layers.ts has no place for ${folder}/${part}`);
     }
+    for (const [folder, ranks] of Object.entries(layout.ranks)) {
+      if (isIn(path, folder) && rankOf(path, folder, ranks) < 0)
+        findings.push(`${path}:1: test/house/layers.ts has no rank for this file`);
+    }
     for (const { line, from } of importsOf(text)) {
       const wrong = from.startsWith(".") ? wrongFile(path, from, layout) : wrongPackage(path, from, layout);
       if (wrong !== null) findings.push(`${path}:${line}: ${wrong}`);
@@ -56,6 +60,13 @@ export function checkImports(files: readonly SourceFile[], layout: Layout): Find
 /** The file or folder directly in `folder` that contains `path`. */
 function partOf(path: string, folder: string): string | null {
   return path.startsWith(`${folder}/`) ? path.slice(folder.length + 1).split("/")[0]! : null;
+}
+
+/** The index of the first rank with a pattern that fits `path`; -1 if there is none. */
+function rankOf(path: string, folder: string, ranks: Layout["ranks"][string]): number {
+  const fits = (pattern: string): boolean =>
+    new RegExp(`^${folder}/${pattern.replaceAll(".", "\\.").replaceAll("*", "[^/]*")}(?:/|$)`).test(path);
+  return ranks.findIndex((patterns) => patterns.some(fits));
 }
 
 function wrongFile(path: string, from: string, layout: Layout): string | null {
@@ -73,6 +84,10 @@ function wrongFile(path: string, from: string, layout: Layout): string | null {
     const other = partOf(target, folder);
     if (own !== null && other !== null && order.indexOf(other) < order.indexOf(own))
       return `${folder}/${own} may not import ${other}, which is above it`;
+  }
+  for (const [folder, ranks] of Object.entries(layout.ranks)) {
+    if (isIn(target, folder) && rankOf(target, folder, ranks) < rankOf(path, folder, ranks))
+      return `may not import ${target}, which has a higher rank`;
   }
   return isPure(path, layout) && !isPure(target, layout) ? `is pure and may not import ${target}` : null;
 }

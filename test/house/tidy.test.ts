@@ -100,6 +100,22 @@ describe("tidy: how the checks fail", () => {
     assert.equal(bad("src/server/kv/requests/requests-for-tests.ts", "fast-check"), 0, "what tests use may");
   });
 
+  test("imports that go up the ranks of src/paxos", () => {
+    const bad = (path: string, from: string): number =>
+      checkImports([file(`src/paxos/${path}`, `import { a } from "${from}";`)], LAYOUT).length;
+    assert.equal(bad("steps/a.ts", "../extensions/leases/steps.js"), 1, "Paxos calls an extension's step");
+    assert.equal(bad("steps/a.ts", "../extensions/damage/a-steps.js"), 1, "the same in a second file");
+    assert.equal(bad("extensions/leases/hooks.ts", "../../steps/a.js"), 1, "a hook calls back");
+    assert.equal(bad("extensions/leases/steps.ts", "../../turn.js"), 1, "an extension ends the turn");
+    assert.equal(bad("state.ts", "./extensions/leases/hooks.js"), 1, "the state calls a hook");
+    assert.equal(bad("extensions/leases/state.ts", "../../state.js"), 1, "a part knows the whole state");
+    assert.equal(bad("terms/a.ts", "../roles/a.js"), 1, "a term knows a role");
+    assert.equal(bad("steps/a.ts", "../extensions/leases/hooks.js"), 0);
+    assert.equal(bad("extensions/leases/steps.ts", "../../steps/a.js"), 0);
+    assert.equal(bad("extensions/leases/steps.ts", "../reads/steps.js"), 0);
+    assert.equal(bad("roles/a.ts", "../extensions/forwarding/a.js"), 0);
+  });
+
   test("import cycles", () => {
     const a = file("src/base/a.ts", 'import { b } from "./b.js";');
     const b = file("src/base/b.ts", 'import { c } from "./c.js";');

@@ -1,7 +1,7 @@
 // Traps that stop or delay a healthy majority: F21, F22, F24, F25, F31, F33. Each trace ends with progress, in time.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Election } from "../../src/paxos/roles/election.js";
+import { Election } from "../../src/paxos/extensions/election/state.js";
 import { ballotOf } from "../../src/paxos/terms/ballot.js";
 import { majorityOf, membershipOf } from "../../src/paxos/terms/membership.js";
 import { commandsOf } from "../../src/paxos/terms/value.js";

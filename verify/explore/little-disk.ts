@@ -3,7 +3,7 @@
 
 import { recoveredState } from "../../src/library/replica/startup/replay.js";
 import { CHOSEN, FAULTY, SlotIndex, VOTE } from "../../src/library/wal/slot-index.js";
-import type { RecoveredState } from "../../src/paxos/roles/state.js";
+import type { RecoveredState } from "../../src/paxos/state.js";
 import { type Ballot, LAST_SLOT, type Slot } from "../../src/paxos/terms/ballot.js";
 import type { Accepted, ChosenEntry, Faulty } from "../../src/paxos/terms/message.js";
 import type { LogRecord } from "../../src/paxos/terms/outbox.js";

@@ -2,7 +2,7 @@
 // run again wherever the same replica state turns up. The checks are those of the simulator.
 
 import { assert } from "../../src/base/assert.js";
-import type { RecoveredState } from "../../src/paxos/roles/state.js";
+import type { RecoveredState } from "../../src/paxos/state.js";
 import type { Ballot, ReplicaId, Slot } from "../../src/paxos/terms/ballot.js";
 import { describeBallot } from "../../src/paxos/terms/ballot.js";
 import type { Memberships } from "../../src/paxos/terms/membership.js";

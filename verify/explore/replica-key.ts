@@ -3,7 +3,7 @@
 // them.
 
 import type { Proposal } from "../../src/paxos/roles/proposer.js";
-import type { PaxosState } from "../../src/paxos/roles/state.js";
+import type { PaxosState } from "../../src/paxos/state.js";
 import type { Ballot, Slot } from "../../src/paxos/terms/ballot.js";
 import type { Value } from "../../src/paxos/terms/value.js";
 import { describeValue } from "../sim/observer/describe-message.js";

@@ -3,8 +3,8 @@
 // docs/internals/protocol.md.
 import { assert } from "../../src/base/assert.js";
 import { encodeUtf8 } from "../../src/base/utf8.js";
+import { OWN_READ } from "../../src/paxos/extensions/reads/state.js";
 import { Paxos } from "../../src/paxos/paxos.js";
-import { OWN_READ } from "../../src/paxos/roles/read-indexes.js";
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../../src/paxos/terms/ballot.js";
 import type { Event } from "../../src/paxos/terms/event.js";
 import { type MembershipChange, type Memberships, majorityOf } from "../../src/paxos/terms/membership.js";

@@ -83,7 +83,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     replace: "out.promise = p.acceptor.promised;\n    if (false)",
     also: [
       {
-        file: "src/paxos/roles/state.ts",
+        file: "src/paxos/state.ts",
         find: '=== "leading" && this.acceptor.promised === this.proposer.ballot',
         replace: '=== "leading"',
       },

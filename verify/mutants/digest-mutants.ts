@@ -14,7 +14,7 @@ export const DIGEST_MUTANTS: readonly Mutant[] = [
   {
     name: "F14 two",
     what: "two voices are a majority, of however many",
-    file: "src/paxos/roles/digests.ts",
+    file: "src/paxos/extensions/divergence/state.ts",
     find: "const majority = Math.floor(voters.length / 2) + 1;",
     replace: "const majority = 2;",
     caughtBy: { search: "cluster", scenario: "rotting-states", check: "fencesTheWrong" },

@@ -1,7 +1,7 @@
 // Wrong readings of the rules for electing leaders and confirming reads (E1 to E5, R1, R8).
 import type { Mutant } from "./mutant.js";
 
-const ELECTION = "src/paxos/roles/election.ts";
+const ELECTION = "src/paxos/extensions/election/state.ts";
 const LEADERSHIP = "src/paxos/steps/leadership.ts";
 const SERVING = "src/paxos/steps/serving.ts";
 const FOLLOWER_READS = "test/traps/follower-reads.test.ts";
@@ -128,7 +128,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "M43",
     what: "the waits of candidates are not random",
-    file: "src/paxos/roles/chance.ts",
+    file: "src/paxos/extensions/election/chance.ts",
     find: "return low + this.next() * (high - low);",
     replace: "return low;",
     caughtBy: { search: "walks", check: "progress" },

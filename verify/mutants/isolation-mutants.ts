@@ -5,7 +5,7 @@ const OF_LINKS: readonly Mutant[] = [
   {
     name: "P7 slow forward",
     what: "a command is forwarded again while it is in flight",
-    file: "src/paxos/roles/forwarding.ts",
+    file: "src/paxos/extensions/forwarding/state.ts",
     find: "peer === this.handedVia",
     replace: "false",
     caughtBy: { tests: "test/cluster/slow-links.test.ts" },

@@ -2,7 +2,7 @@
 import type { Mutant } from "./mutant.js";
 
 const TERMS = "src/paxos/terms/lease-terms.ts";
-const LEASE = "src/paxos/roles/lease.ts";
+const LEASE = "src/paxos/extensions/leases/state.ts";
 const LEASING = "src/paxos/steps/leasing.ts";
 const FOLLOWING = "src/paxos/steps/following.ts";
 const SERVING = "src/paxos/steps/serving.ts";
@@ -200,7 +200,7 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "F19 hidden votes",
     what: "the read that lets a replica ignore hidden votes may use the lease",
-    file: "src/paxos/roles/read-indexes.ts",
+    file: "src/paxos/extensions/reads/state.ts",
     find: "? NEEDS_QUORUM : 0",
     replace: "? 0 : 0",
     caughtBy: { tests },

@@ -1,12 +1,12 @@
 // The proposer. It prepares once for all slots (P2), proposes again what may already be chosen, fills gaps (P3),
 // proposes new commands (P4, P5), and counts votes per slot and ballot (L1). Source: "Paxos Made Simple", section 3.
 import { assert } from "../../base/assert.js";
+import { IN_FLIGHT_BYTES } from "../extensions/flow-control/progress.js";
+import { HeldCommands } from "../extensions/forwarding/held-commands.js";
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
 import { isPhase2Quorum, type Memberships } from "../terms/membership.js";
 import type { CoreSizes } from "../terms/sizes.js";
 import { type Command, commandSize, encodeBatch, NOOP, type Value } from "../terms/value.js";
-import { IN_FLIGHT_BYTES } from "./flow.js";
-import { HeldCommands } from "./held-commands.js";
 import { PhaseOne } from "./phase-one.js";
 
 /**

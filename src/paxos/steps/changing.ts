@@ -1,7 +1,7 @@
 // Changing the membership, at the leader (V1-V3): it proposes the change, fills the slots before the new membership
 // with no-ops, and leads on until the new voters have everything. Then a leader that is no longer a voter hands over.
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import type { ReplicaId } from "../terms/ballot.js";
 import { canSettle, type Membership } from "../terms/membership.js";
 import { encodeChange } from "../terms/membership-change.js";

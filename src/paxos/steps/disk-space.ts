@@ -3,7 +3,7 @@
 // and so do all others. Otherwise the full replicas would use up their reserves, and then not even a deletion could be
 // chosen. A full replica is also the last choice in a handover and in an election (`leadership.ts`).
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import { makesPhase2Quorum } from "../terms/membership.js";
 import type { Outbox } from "../terms/outbox.js";
 import { transfer } from "./leadership.js";

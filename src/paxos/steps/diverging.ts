@@ -1,7 +1,7 @@
 // What a replica does when its state differs from the majority's (C1). It stops leading and answers no reads, but still
 // promises, accepts and acknowledges, because its votes are correct.
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { StateDigest } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";

@@ -1,7 +1,7 @@
 // How a replica answers a leader or candidate: promise, accept, acknowledge heartbeats. The outbox makes sure that
 // promises and votes are on disk before the answers are sent (S13).
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import { type ReplicaId, replicaOf, type Slot } from "../terms/ballot.js";
 import type {
   AcceptMessage,

@@ -2,7 +2,7 @@
 // A snapshot never lowers anything and leaves the votes above its slot alone. If this replica is already as far, the
 // snapshot is ignored.
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { Memberships } from "../terms/membership.js";
 import type { Outbox } from "../terms/outbox.js";

@@ -1,7 +1,7 @@
 // Becoming the leader and ceasing to be: canvass, prepare, promises, heartbeats, handover (P1, P2, P6).
 import { assert } from "../../base/assert.js";
-import { Flows } from "../roles/flow.js";
-import type { PaxosState } from "../roles/state.js";
+import { Flows } from "../extensions/flow-control/progress.js";
+import type { PaxosState } from "../state.js";
 import { type Ballot, ballotAbove, LAST_SLOT, type ReplicaId, replicaOf } from "../terms/ballot.js";
 import type {
   CanvassMessage,

@@ -2,7 +2,7 @@
 // slot order (L3). If it learns that another value won where it had proposed its own, it stops leading (P6).
 import { assert } from "../../base/assert.js";
 import { recentEntries } from "../roles/catch-up.js";
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import type { Ballot, ReplicaId, Slot } from "../terms/ballot.js";
 import { membershipsAfter } from "../terms/membership-change.js";
 import type { ChosenEntry, LearnedMessage, LearnMessage } from "../terms/message.js";

@@ -1,7 +1,7 @@
 // Leader leases: the leader asks for one with every heartbeat, and acceptors grant it with their acknowledgements (R2
 // to R7). Only reads depend on the clocks. What is chosen never does, because to refuse a message is always safe.
 import { assert } from "../../base/assert.js";
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import { type Ballot, replicaOf } from "../terms/ballot.js";
 import { EXPIRED, keptMs, reliedMs } from "../terms/lease-terms.js";
 import type { HeartbeatMessage } from "../terms/message.js";

@@ -1,9 +1,9 @@
 // What a leader does with its slots: recover them one by one (P3), propose new commands (P4, P5), count votes (L1), and
 // send again what was lost (P7).
 
+import { SLOWEST_BYTES_PER_MS } from "../extensions/flow-control/retransmit-timeout.js";
 import type { Caller, Proposal } from "../roles/proposer.js";
-import { SLOWEST_BYTES_PER_MS } from "../roles/retransmit-timeout.js";
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { Period } from "../terms/membership.js";
 import type { AcceptedMessage } from "../terms/message.js";

@@ -1,7 +1,7 @@
 // The leader takes a new ballot to help a damaged replica, if that replica may have voted at the current ballot before
 // the damage (A8). It does so only if it can be elected without that replica.
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import { isPhase1Quorum } from "../terms/membership.js";
 import type { Outbox } from "../terms/outbox.js";
 import { startPrepare } from "./leadership.js";

@@ -1,7 +1,7 @@
 // Requests of clients, here or elsewhere: commands forwarded to the leader, and linearizable reads (R1, R8, X1).
 
-import { needsRound, OWN_READ, type ReadRequest } from "../roles/read-indexes.js";
-import type { PaxosState } from "../roles/state.js";
+import { needsRound, OWN_READ, type ReadRequest } from "../extensions/reads/state.js";
+import type { PaxosState } from "../state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import { makesPhase2Quorum } from "../terms/membership.js";
 import type {

@@ -2,7 +2,7 @@
 // or in which heartbeats had to wait behind a long message on the same connection (E1, E3). Only liveness depends on
 // this.
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import { LAST_SLOT, type ReplicaId, replicaOf } from "../terms/ballot.js";
 import type { PromiseMessage } from "../terms/message.js";
 

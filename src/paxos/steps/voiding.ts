@@ -3,7 +3,7 @@
 // be chosen there below b. Hidden votes cannot have a higher ballot than the promise found at startup, and a read that
 // was started since then shows how far they can go. If both are within what the leader says, they no longer matter.
 import { assert } from "../../base/assert.js";
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import { LAST_SLOT, type Slot } from "../terms/ballot.js";
 import type { HeartbeatMessage } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";

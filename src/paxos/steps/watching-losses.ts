@@ -3,7 +3,7 @@
 // lost for good. If this affects all unused slots, nobody can become the leader, and the candidates report it.
 
 import type { PhaseOne } from "../roles/phase-one.js";
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import { LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
 import { type LostSlots, NONE_LOST } from "../terms/lost-slots.js";
 import { isPhase1Quorum } from "../terms/membership.js";

@@ -1,7 +1,7 @@
 // What a leader does with a witness, a voter that has a log but no state. It gets no values while enough other voters
 // answer (W2). Everything else is sent to it as to any voter.
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import type { ReplicaId } from "../terms/ballot.js";
 import { holdersOf, isPhase2Quorum, type Membership } from "../terms/membership.js";
 

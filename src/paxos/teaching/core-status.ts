@@ -1,6 +1,6 @@
 // What can be seen of a replica's core, as plain data: for pictures of a cluster.
 
-import type { PaxosState } from "../roles/state.js";
+import type { PaxosState } from "../state.js";
 import type { Ballot, ReplicaId, Slot } from "../terms/ballot.js";
 import type { Accepted, ChosenEntry } from "../terms/message.js";
 

@@ -1,6 +1,6 @@
 // What a simulated replica has made durable, and what it finds there after a restart (A2, L5). Whoever writes to it
 // holds a turn back until it is synced.
-import type { RecoveredState } from "../roles/state.js";
+import type { RecoveredState } from "../state.js";
 import { type Ballot, NO_BALLOT, type Slot } from "../terms/ballot.js";
 import type { Accepted, ChosenEntry } from "../terms/message.js";
 import type { LogRecord } from "../terms/outbox.js";

@@ -4,7 +4,7 @@ import { assert } from "../../base/assert.js";
 import { PROTOCOL_VERSION } from "../../base/protocol-versions.js";
 import { encodeUtf8 } from "../../base/utf8.js";
 import { Paxos } from "../paxos.js";
-import type { CoreOptions } from "../roles/state.js";
+import type { CoreOptions } from "../state.js";
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { Event } from "../terms/event.js";
 import type { LeaseTerms } from "../terms/lease-terms.js";

@@ -1,7 +1,7 @@
 // A replica's log in memory, for students, tests and simulators. It gives the same proof of a sync as the log on disk.
 // What was written but not synced is lost in a crash, and `recover` never returns it (S13).
 import { assert } from "../../base/assert.js";
-import type { RecoveredState } from "../roles/state.js";
+import type { RecoveredState } from "../state.js";
 import type { Slot } from "../terms/ballot.js";
 import type { ChosenEntry } from "../terms/message.js";
 import type { Outbox, Synced } from "../terms/outbox.js";

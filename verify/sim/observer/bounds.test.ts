@@ -1,7 +1,7 @@
 // Limits on what may wait in a replica.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { PaxosState } from "../../../src/paxos/roles/state.js";
+import type { PaxosState } from "../../../src/paxos/state.js";
 import { bounds } from "./bounds.js";
 
 function waitingAtLeader(numbers: readonly number[]): PaxosState {

@@ -2,7 +2,7 @@
 // clients never reach. The limits here fit what such a run needs, with some room, so that a leak shows.
 
 import { DEFAULT_ALPHA } from "../../../src/paxos/cluster/genesis.js";
-import type { PaxosState } from "../../../src/paxos/roles/state.js";
+import type { PaxosState } from "../../../src/paxos/state.js";
 import type { ReplicaId } from "../../../src/paxos/terms/ballot.js";
 import { InvariantBroken } from "./ghost.js";
 

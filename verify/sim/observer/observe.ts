@@ -1,7 +1,7 @@
 // What the ghost sees of a run: log records when they are appended and when they become durable, messages when they
 // leave, and values when they are executed. Each is checked against the invariants, then remembered.
 import { unreachable } from "../../../src/base/assert.js";
-import type { RecoveredState } from "../../../src/paxos/roles/state.js";
+import type { RecoveredState } from "../../../src/paxos/state.js";
 import { LAST_SLOT, type ReplicaId, type Slot } from "../../../src/paxos/terms/ballot.js";
 import type {
   Accepted,

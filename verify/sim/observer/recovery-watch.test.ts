@@ -1,7 +1,7 @@
 // At a start, a replica's state may contain only slots that its log showed as chosen, or that came with a snapshot.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import type { RecoveredState } from "../../../src/paxos/roles/state.js";
+import type { RecoveredState } from "../../../src/paxos/state.js";
 import { ballotOf } from "../../../src/paxos/terms/ballot.js";
 import { Memberships, majorityOf } from "../../../src/paxos/terms/membership.js";
 import { NOOP } from "../../../src/paxos/terms/value.js";

@@ -1,7 +1,7 @@
 // Compares what a replica finds when it starts with what it was told is durable: nothing acknowledged may be missing,
 // and nothing may appear that was never written (invariants 1, 2, 5 and 11 over all lives of a replica).
 
-import type { RecoveredState } from "../../../src/paxos/roles/state.js";
+import type { RecoveredState } from "../../../src/paxos/state.js";
 import { type Ballot, describeBallot, type ReplicaId, type Slot } from "../../../src/paxos/terms/ballot.js";
 import { sameValue } from "../../../src/paxos/terms/value.js";
 import { castVote, type Ghost, type GhostReplica, InvariantBroken } from "./ghost.js";

@@ -1,7 +1,7 @@
 // When a core may fail to make progress, and when not: all combinations of intact, missing and damaged records (F22).
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { PaxosState, type RecoveredState } from "../../../src/paxos/roles/state.js";
+import { PaxosState, type RecoveredState } from "../../../src/paxos/state.js";
 import { ballotOf, LAST_SLOT } from "../../../src/paxos/terms/ballot.js";
 import { Memberships, majorityOf, withWitness } from "../../../src/paxos/terms/membership.js";
 import type { Faulty } from "../../../src/paxos/terms/message.js";

@@ -2,7 +2,7 @@
 // by the rules of recovery (P3, A4, L5), that progress is impossible. This does not use the code under test. Only
 // damage is an excuse.
 
-import type { PaxosState } from "../../../src/paxos/roles/state.js";
+import type { PaxosState } from "../../../src/paxos/state.js";
 import { LAST_SLOT, type ReplicaId, type Slot } from "../../../src/paxos/terms/ballot.js";
 import type { Membership } from "../../../src/paxos/terms/membership.js";
 import type { World } from "../world/world.js";

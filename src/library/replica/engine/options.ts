@@ -1,7 +1,7 @@
 // What the engine of a replica is made of, and what it tells its owner.
 
 import type { LeaderOptions } from "../../../paxos/cluster/roster.js";
-import type { CoreOptions } from "../../../paxos/roles/state.js";
+import type { CoreOptions } from "../../../paxos/state.js";
 import type { Wording } from "../../faults/wording.js";
 import type { GivenSettings } from "../../wal/identity.js";
 import type { WalOptions } from "../../wal/wal-options.js";

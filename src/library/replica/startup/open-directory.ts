@@ -6,7 +6,7 @@ import { PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import { type ClusterConfig, decodeGenesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
 import { Sessions } from "../../../paxos/cluster/sessions.js";
-import type { RecoveredState } from "../../../paxos/roles/state.js";
+import type { RecoveredState } from "../../../paxos/state.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { Synced } from "../../../paxos/terms/outbox.js";
 import type { StateMachine } from "../../machine/machine.js";

@@ -1,7 +1,7 @@
 // What a replica does with its log at startup: the machine executes what its saved state does not include, and the core
 // gets the votes. A slot whose record cannot be read counts as faulty, never as "not accepted" (A4, L5).
 
-import type { RecoveredState } from "../../../paxos/roles/state.js";
+import type { RecoveredState } from "../../../paxos/state.js";
 import type { Ballot, Slot } from "../../../paxos/terms/ballot.js";
 import type { Recovered } from "../../wal/recovered-state.js";
 import type { Executor } from "../state/executor.js";

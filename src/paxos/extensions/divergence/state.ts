@@ -1,8 +1,8 @@
 // Finds replicas whose state has become wrong (C1). After every k-th slot all replicas send a digest of their state.
 // Each replica compares them for itself, and the leader has one vote like everyone else: a corrupt leader must not make
 // healthy replicas stop serving (F14).
-import type { ReplicaId, Slot } from "../terms/ballot.js";
-import type { StateDigest } from "../terms/message.js";
+import type { ReplicaId, Slot } from "../../terms/ballot.js";
+import type { StateDigest } from "../../terms/message.js";
 
 /**
  * Digests kept for each replica, so that a replica that is behind can still compare its own with those of the others.

@@ -1,7 +1,7 @@
 // What a replica can conclude from the digests of one slot, as a table; and digests that arrive late or twice.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Digests, judgeSlot, type Verdict } from "./digests.js";
+import { Digests, judgeSlot, type Verdict } from "./state.js";
 
 /** The digests of replicas 1, 2, and so on, with `.` for a missing one. Replica 1 is the one that compares. */
 function judged(row: string): Verdict {

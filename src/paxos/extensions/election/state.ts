@@ -1,9 +1,9 @@
 // Decides who should lead. Only progress depends on it: safety holds with any number of leaders (S6). A replica runs
 // for leader only after a canvass has found a quorum willing to follow it (P1), so a partly connected replica disturbs
 // nobody (E2). Source: Ng et al., "Omni-Paxos" (quorum-connected heartbeats); Ongaro, "Consensus", 9.6 (pre-vote).
-import type { Ballot, ReplicaId } from "../terms/ballot.js";
-import { holdersOf, type Membership, spareVoters } from "../terms/membership.js";
-import type { CanvassReplyMessage } from "../terms/message.js";
+import type { Ballot, ReplicaId } from "../../terms/ballot.js";
+import { holdersOf, type Membership, spareVoters } from "../../terms/membership.js";
+import type { CanvassReplyMessage } from "../../terms/message.js";
 import { Chance } from "./chance.js";
 
 const NEVER = Number.POSITIVE_INFINITY;

@@ -2,9 +2,9 @@
 // When a phase-2 quorum has acknowledged that round, the read may be answered from the state at that slot. Each id is
 // used only once, so a late answer to another request cannot be mistaken for this one. Source: Ongaro, "Consensus",
 // section 6.4 (read index), with Paxos quorums.
-import { assert } from "../../base/assert.js";
-import type { Ballot, ReplicaId, Slot } from "../terms/ballot.js";
-import type { Membership } from "../terms/membership.js";
+import { assert } from "../../../base/assert.js";
+import type { Ballot, ReplicaId, Slot } from "../../terms/ballot.js";
+import type { Membership } from "../../terms/membership.js";
 
 /**
  * A request for reads of `origin` that arrived through `via`. For this replica's own clients, both are this replica.

@@ -1,7 +1,7 @@
 // Commands that wait for a leader.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Forwarding } from "./forwarding.js";
+import { Forwarding } from "./state.js";
 
 test("without a leader, commands that were given up are forgotten, and the others are sent in order later", () => {
   const forwarding = new Forwarding(1, 1);

@@ -1,9 +1,9 @@
 // Both sides of a leader lease (R2 to R5). An acceptor grants one: for some time it promises no other leader's ballot.
 // While a phase-2 quorum has done so, nobody else can get a value chosen, so the leader answers reads alone. Sources:
 // Gray and Cheriton, "Leases"; Chandra et al., "Paxos Made Live", section 5.2.
-import { type Ballot, NO_BALLOT, type ReplicaId, replicaOf } from "../terms/ballot.js";
-import type { LeaseTerms } from "../terms/lease-terms.js";
-import { type Membership, makesPhase2Quorum } from "../terms/membership.js";
+import { type Ballot, NO_BALLOT, type ReplicaId, replicaOf } from "../../terms/ballot.js";
+import type { LeaseTerms } from "../../terms/lease-terms.js";
+import { type Membership, makesPhase2Quorum } from "../../terms/membership.js";
 
 /** In lengths of a grant: how long a leader gets none after its grant has held up an election (R6). */
 const PROBATION = 10;

@@ -1,7 +1,7 @@
 // The leader's heartbeat rounds. They confirm reads, and show whether a quorum still hears the leader. An
 // acknowledgement counts from when its heartbeat was sent, not from when it came back (F35).
-import type { ReplicaId, Slot } from "../terms/ballot.js";
-import { type Membership, makesPhase2Quorum } from "../terms/membership.js";
+import type { ReplicaId, Slot } from "../../terms/ballot.js";
+import { type Membership, makesPhase2Quorum } from "../../terms/membership.js";
 
 /** How many rounds for every replica are remembered. Acknowledgements of older ones are too old to be useful. */
 const ROUNDS = 256;

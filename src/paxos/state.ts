@@ -1,22 +1,22 @@
 // The state of one replica, which plays all roles (S12). Each role is plain data that knows nothing of the others. The
 // steps that involve several roles are in `following`, `learning`, `leadership`, `proposing` and `serving`.
 
-import type { ReplicaId, Slot } from "../terms/ballot.js";
-import { type LostSlots, NONE_LOST } from "../terms/lost-slots.js";
-import type { Membership, Memberships } from "../terms/membership.js";
-import type { Accepted, ChosenEntry, Faulty } from "../terms/message.js";
-import { CORE_SIZES, type CoreSizes } from "../terms/sizes.js";
-import { Acceptor } from "./acceptor.js";
-import { CatchUp } from "./catch-up.js";
-import { Digests } from "./digests.js";
-import { Election } from "./election.js";
-import { Flows } from "./flow.js";
-import { Forwarding } from "./forwarding.js";
-import { Heartbeats } from "./heartbeats.js";
-import { Learner } from "./learner.js";
-import { Grant, Lease } from "./lease.js";
-import { type Caller, Proposer } from "./proposer.js";
-import { OWN_READ, ReadIndexes } from "./read-indexes.js";
+import { Digests } from "./extensions/divergence/state.js";
+import { Election } from "./extensions/election/state.js";
+import { Flows } from "./extensions/flow-control/progress.js";
+import { Forwarding } from "./extensions/forwarding/state.js";
+import { Heartbeats } from "./extensions/heartbeats/state.js";
+import { Grant, Lease } from "./extensions/leases/state.js";
+import { OWN_READ, ReadIndexes } from "./extensions/reads/state.js";
+import { Acceptor } from "./roles/acceptor.js";
+import { CatchUp } from "./roles/catch-up.js";
+import { Learner } from "./roles/learner.js";
+import { type Caller, Proposer } from "./roles/proposer.js";
+import type { ReplicaId, Slot } from "./terms/ballot.js";
+import { type LostSlots, NONE_LOST } from "./terms/lost-slots.js";
+import type { Membership, Memberships } from "./terms/membership.js";
+import type { Accepted, ChosenEntry, Faulty } from "./terms/message.js";
+import { CORE_SIZES, type CoreSizes } from "./terms/sizes.js";
 
 /** What a replica found on its disk at startup. */
 export interface RecoveredState {

@@ -1,9 +1,9 @@
 // Limits how much data the leader has in flight to each voter's disk: over the connection to a follower, or directly to
 // the leader's own disk. The limit is what has recently arrived within a short time (P7), so heartbeats never wait long
 // behind values.
-import { Allowance } from "../../base/allowance.js";
-import type { ReplicaId, Slot } from "../terms/ballot.js";
-import { type Membership, makesPhase2Quorum } from "../terms/membership.js";
+import { Allowance } from "../../../base/allowance.js";
+import type { ReplicaId, Slot } from "../../terms/ballot.js";
+import { type Membership, makesPhase2Quorum } from "../../terms/membership.js";
 import { retransmitTimeout } from "./retransmit-timeout.js";
 
 /**

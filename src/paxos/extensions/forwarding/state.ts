@@ -1,11 +1,11 @@
 // The commands of this replica's clients, from the moment they are proposed until they are known to be chosen. They go
 // to the leader, and again to each later leader (X1). If a command is chosen twice, sessions ensure that it takes
 // effect only once.
-import { isRenewalDue } from "../../base/renewal.js";
-import type { Ballot, ReplicaId } from "../terms/ballot.js";
-import { CORE_SIZES } from "../terms/sizes.js";
-import { type Command, commandSize } from "../terms/value.js";
-import { retransmitTimeout } from "./retransmit-timeout.js";
+import { isRenewalDue } from "../../../base/renewal.js";
+import type { Ballot, ReplicaId } from "../../terms/ballot.js";
+import { CORE_SIZES } from "../../terms/sizes.js";
+import { type Command, commandSize } from "../../terms/value.js";
+import { retransmitTimeout } from "../flow-control/retransmit-timeout.js";
 
 const NOTHING: readonly Command[][] = [];
 

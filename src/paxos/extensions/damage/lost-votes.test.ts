@@ -3,12 +3,12 @@
 // elect it.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { Paxos } from "../paxos.js";
-import { type Ballot, ballotOf, LAST_SLOT, type Slot } from "../terms/ballot.js";
-import type { Event } from "../terms/event.js";
-import { Memberships, majorityOf } from "../terms/membership.js";
-import type { Faulty, Message } from "../terms/message.js";
-import { type LogRecord, Outbox } from "../terms/outbox.js";
+import { Paxos } from "../../paxos.js";
+import { type Ballot, ballotOf, LAST_SLOT, type Slot } from "../../terms/ballot.js";
+import type { Event } from "../../terms/event.js";
+import { Memberships, majorityOf } from "../../terms/membership.js";
+import type { Faulty, Message } from "../../terms/message.js";
+import { type LogRecord, Outbox } from "../../terms/outbox.js";
 
 /** Ballots of replica 1, in ascending order. */
 const B = [ballotOf(1, 1), ballotOf(2, 1), ballotOf(3, 1)] as const;

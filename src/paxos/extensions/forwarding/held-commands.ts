@@ -1,7 +1,7 @@
 // The forwarded commands that a leader is working on. If one arrives again before it is chosen, it is not proposed
 // again (X1). Otherwise, with slow disks, most of what they write would be copies.
-import type { ReplicaId } from "../terms/ballot.js";
-import type { Command } from "../terms/value.js";
+import type { ReplicaId } from "../../terms/ballot.js";
+import type { Command } from "../../terms/value.js";
 
 interface Life {
   readonly incarnation: number;

@@ -2,7 +2,7 @@
 // answered once.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { ReadIndexes } from "./read-indexes.js";
+import { ReadIndexes } from "./state.js";
 
 /** Reads 1 and 2, requested at time 0. */
 function asked(): { reads: ReadIndexes; id: number } {
