@@ -4,7 +4,8 @@
 import { assert, unreachable } from "../base/assert.js";
 import { allKnow } from "../base/protocol-versions.js";
 import { describeState, digestState } from "./describe.js";
-import { type PaxosOptions, PaxosState } from "./state.js";
+import { PaxosState } from "./legacy/state.js";
+import type { PaxosOptions } from "./state.js";
 import { changeMembers, syncedUpTo, watchChange } from "./steps/changing.js";
 import { forgetHandovers, watchDiskSpace } from "./steps/disk-space.js";
 import { onDigest, onFenced, onResynced, watchDigests } from "./steps/diverging.js";
@@ -68,7 +69,7 @@ export class Paxos {
 
   /** The leader, as far as this replica knows; 0 if none. */
   get leader(): ReplicaId {
-    return this.state.noticedLeader;
+    return this.state.election.reportedLeader;
   }
 
   /** Where messages for another leader go: to itself, or to a replica that hears it (E5); 0 if nowhere. */
@@ -78,7 +79,7 @@ export class Paxos {
 
   /** The ballot of `leader`. */
   get ballot(): Ballot {
-    return this.state.noticedBallot;
+    return this.state.election.reportedBallot;
   }
 
   get isLeading(): boolean {
@@ -239,7 +240,7 @@ export class Paxos {
         announceTo(p, event.to, now, outbox);
         return;
       case "room":
-        p.isFull = event.isFull;
+        p.diskSpace.isFull = event.isFull;
         forgetHandovers(p, now);
         return;
       case "stalled":
@@ -277,12 +278,11 @@ export class Paxos {
     tellCallers(p, outbox);
     announceChosen(p, now, outbox);
     askForMissing(p, now, outbox);
-    if (p.learner.chosenUpTo > p.recordedUpTo) {
+    if (p.learner.chosenUpTo > p.durability.recordedUpTo) {
       // A change of the voters is settled only when their disks say that it applies (V3).
-      if (p.memberships.isPending(p.recordedUpTo)) outbox.hasten();
-      p.recordedUpTo = p.learner.chosenUpTo;
-      outbox.records.push({ kind: "chosen", upTo: p.recordedUpTo });
-      p.unsyncedChosen.push({ turn: outbox.turn, upTo: p.recordedUpTo });
+      if (p.memberships.isPending(p.durability.recordedUpTo)) outbox.hasten();
+      p.durability.record(outbox.turn, p.learner.chosenUpTo);
+      outbox.records.push({ kind: "chosen", upTo: p.durability.recordedUpTo });
     }
     noteWrites(p, outbox);
     noticeLeader(p, now, outbox);
@@ -368,8 +368,8 @@ function onMessage(p: PaxosState, from: ReplicaId, m: Message, now: number, out:
 /** Handles a new connection. Messages sent over the old one may be lost (P7). */
 function onLinkUp(p: PaxosState, peer: ReplicaId, now: number, out: Outbox): void {
   p.election.linkUp(peer, now);
-  if (peer === promiseInFlightTo(p, now)) p.longPromise = null;
-  if (p.isFull) forgetHandovers(p, now);
+  if (peer === promiseInFlightTo(p, now)) p.stalls.longPromise = null;
+  if (p.diskSpace.isFull) forgetHandovers(p, now);
   if (p.catchUp.isBehind(p.learner.chosenUpTo)) p.catchUp.askSoon(now + p.heartbeatMs);
   if (p.isLeading) {
     sendHeartbeat(p, now, out);
@@ -396,9 +396,9 @@ function noticeLeader(p: PaxosState, now: number, out: Outbox): void {
   const isKnown = p.isLeading || p.election.hearsLeader(now) || p.election.via !== 0;
   const leader = isKnown ? p.election.leader : 0;
   const ballot = isKnown ? p.election.leaderBallot : 0;
-  if (leader === p.noticedLeader && ballot === p.noticedBallot) return;
-  p.noticedLeader = leader;
-  p.noticedBallot = ballot;
+  if (leader === p.election.reportedLeader && ballot === p.election.reportedBallot) return;
+  p.election.reportedLeader = leader;
+  p.election.reportedBallot = ballot;
   out.notices.push({ kind: "leader", leader, ballot });
 }
 
@@ -406,7 +406,7 @@ function deadlineOf(p: PaxosState, now: number): number {
   let deadline = NEVER;
   switch (p.proposer.phase) {
     case "leading":
-      deadline = Math.min(p.heartbeats.nextAt, p.announceAt);
+      deadline = Math.min(p.heartbeats.nextAt, p.heartbeats.announceAt);
       break;
     case "preparing":
       deadline = Math.min(p.proposer.preparedAt + p.heartbeatMs, p.proposer.startedAt + p.electionMs);

@@ -1,19 +1,25 @@
-// The state of one replica, which plays all roles (S12). Each role is plain data that knows nothing of the others. The
-// steps that involve several roles are in `following`, `learning`, `leadership`, `proposing` and `serving`.
-
+// The state of one replica, which is proposer, acceptor and learner at once (S12). Each role and each extension has
+// a class of its own that knows nothing of the others. The functions that combine them take this state as `p`.
+import { Damage } from "./extensions/damage/state.js";
+import { DiskSpace } from "./extensions/disk-space/state.js";
 import { Digests } from "./extensions/divergence/state.js";
 import { Election } from "./extensions/election/state.js";
 import { Flows } from "./extensions/flow-control/progress.js";
+import { FlowControl } from "./extensions/flow-control/state.js";
 import { Forwarding } from "./extensions/forwarding/state.js";
 import { Heartbeats } from "./extensions/heartbeats/state.js";
 import { Grant, Lease } from "./extensions/leases/state.js";
 import { OWN_READ, ReadIndexes } from "./extensions/reads/state.js";
+import { Reconfiguration } from "./extensions/reconfiguration/state.js";
+import { Snapshots } from "./extensions/snapshots/state.js";
+import { Stalls } from "./extensions/stalls/state.js";
+import { Witness } from "./extensions/witness/state.js";
 import { Acceptor } from "./roles/acceptor.js";
 import { CatchUp } from "./roles/catch-up.js";
+import { Durability } from "./roles/durability.js";
 import { Learner } from "./roles/learner.js";
-import { type Caller, Proposer } from "./roles/proposer.js";
-import type { ReplicaId, Slot } from "./terms/ballot.js";
-import { type LostSlots, NONE_LOST } from "./terms/lost-slots.js";
+import { Proposer } from "./roles/proposer.js";
+import type { Ballot, ReplicaId, Slot } from "./terms/ballot.js";
 import type { Membership, Memberships } from "./terms/membership.js";
 import type { Accepted, ChosenEntry, Faulty } from "./terms/message.js";
 import { CORE_SIZES, type CoreSizes } from "./terms/sizes.js";
@@ -54,123 +60,107 @@ export interface CoreOptions extends PaxosOptions {
   readonly sizes?: CoreSizes;
 }
 
-/** The replicas to tell that their commands are chosen, as soon as `chosenUpTo` reaches the slot. */
-interface Told {
-  readonly slot: Slot;
-  readonly callers: readonly Caller[];
-}
-
 export class PaxosState {
   readonly self: ReplicaId;
-  /** As of `chosenUpTo`: they include every change that is chosen up to there. */
+  /** Who votes on which slot. It includes every change of the membership that is chosen up to `chosenUpTo`. */
   memberships: Memberships;
+  /** Milliseconds between heartbeats. */
   readonly heartbeatMs: number;
+  /** The election timeout in milliseconds. Comments call it T. */
   readonly electionMs: number;
+  /** The sizes at which messages and values are split. */
   readonly sizes: CoreSizes;
+
+  // Paxos itself, in roles/.
+
+  /** The promise and the votes. Always `acceptor.promised >= proposer.ballot`. */
   readonly acceptor: Acceptor;
+  /** The ballot that this replica prepares or leads, and its proposals. */
   readonly proposer: Proposer;
-  /** The values in flight at the ballot that this replica leads. */
-  flows: Flows;
+  /** The values that are known to be chosen. */
   readonly learner: Learner;
-  readonly election: Election;
-  readonly heartbeats: Heartbeats;
-  readonly reads: ReadIndexes;
-  readonly lease: Lease;
-  readonly grant: Grant;
+  /** The chosen values that other replicas have and this one lacks, and whom to ask for them. */
   readonly catchUp: CatchUp;
+  /** How much of what the learner knows is on disk. */
+  readonly durability: Durability;
+
+  // The extensions, each in its folder of extensions/.
+
+  /** Who leads, and when this replica runs for leader. */
+  readonly election: Election;
+  /** At the leader: its heartbeats, and what the followers have answered. */
+  readonly heartbeats: Heartbeats;
+  /** At the leader: what is in flight to each voter. Each new ballot replaces it. */
+  flows: Flows;
+  /** What this replica has done about late proposals. */
+  readonly flowControl: FlowControl;
+  /** A long promise that may still be on its way. */
+  readonly stalls: Stalls;
+  /** The commands of this replica's clients that are not known to be chosen. */
   readonly forwarding: Forwarding;
+  /** The linearizable reads that are not answered yet. */
+  readonly reads: ReadIndexes;
+  /** At the leader: the lease that the acceptors have granted it. */
+  readonly lease: Lease;
+  /** The lease that this replica has granted to a leader. */
+  readonly grant: Grant;
+  /** Which change of the membership was reported as settled. */
+  readonly reconfiguration: Reconfiguration;
+  /** Whether this replica waits for a snapshot. */
+  readonly snapshots: Snapshots;
+  /** At the leader: whether the witness gets values. */
+  readonly witness: Witness;
+  /** What this replica knows and has reported about damaged logs. */
+  readonly damage: Damage;
+  /** Whether this replica's disk is full, or those of too many replicas. */
+  readonly diskSpace: DiskSpace;
+  /** The state checksums of all replicas, and whether this replica's state is wrong. */
   readonly digests: Digests;
-  told: Told[] = [];
-  /** The latest watermark that this leader has sent to all others, and when to send a newer one (L2). */
-  announcedUpTo: Slot = 0;
-  announceAt = Number.POSITIVE_INFINITY;
-  /** The latest `chosenUpTo` written to the log. */
-  recordedUpTo: Slot;
-  /** The value of `chosenUpTo` for each turn that is not synced yet, if it has grown. */
-  unsyncedChosen: { readonly turn: number; readonly upTo: Slot }[];
-  /** This candidate waits until then for missing chosen values before it prepares (E4); 0 if it is not waiting. */
-  catchUpUntil = 0;
-  /** This replica was offered a snapshot that it needs, and does not lead until then; 0 if there was no offer. */
-  offeredUntil = 0;
-  /**
-   * The value of `chosenUpTo` when this leader last took a new ballot because a proposal was late (P7); -1 if it has
-   * not.
-   */
-  preparedAnewAt: Slot = -1;
-  /** The slot for which we last reported that this replica's own disk is slow; 0 if none. */
-  slowAt: Slot = 0;
-  /** The earliest time to take a new ballot for replicas that ask for one (A8). */
-  renewAt: number;
-  /** Whether this replica's disk is full; and until when it leads even so, because a handover has just failed. */
-  isFull = false;
-  leadFullUntil: number;
-  /** How often it has handed over because of that. */
-  fullHandovers = 0;
-  /** Whether it has delayed its candidacy because of that, since it last heard a leader. */
-  hasLetOthersRun = false;
-  /**
-   * Whether too few replicas for a quorum have free disk space, according to the leader; and what was last reported.
-   */
-  isQuorumFull = false;
-  noticedFull = false;
-  /** The damaged slots that block the recovery, as last reported. */
-  noticedLost: LostSlots;
-  /** Caches the result of `others`, with the voters it was computed from. */
+
+  /** Caches `others`: it is `otherVoters` while the current and the newest voters are `othersOf` and `othersNext`. */
+  otherVoters: readonly ReplicaId[] = [];
   othersOf: readonly ReplicaId[] | null = null;
   othersNext: readonly ReplicaId[] | null = null;
-  otherVoters: readonly ReplicaId[] = [];
-  /** Everything up to this slot is known to be chosen, and on disk. */
-  durableUpTo: Slot;
-  /**
-   * If damage may hide votes in unused slots: they are in slots up to this one plus alpha (A8). Infinity: not known
-   * yet.
-   */
-  hiddenUpTo: Slot = Number.POSITIVE_INFINITY;
-  /** The first slot of the newest membership that this leader has reported as settled. */
-  settledFrom: Slot = 0;
-  /** At the leader: whether a witness gets values, because too few other voters answer (W2). */
-  asksWitness = false;
-  /** If the last promise sent was long: its ballot, and when it was sent or its link last made progress (P7). */
-  longPromise: { readonly ballot: number; readonly movedAt: number } | null = null;
-  /** The leader and ballot that were last reported. */
-  noticedLeader: ReplicaId = 0;
-  noticedBallot = 0;
 
   constructor(options: CoreOptions) {
-    const { recovered } = options;
-    this.self = options.self;
+    const { self, incarnation, recovered, electionMs, now } = options;
+    this.self = self;
     this.memberships = options.memberships;
     this.heartbeatMs = options.heartbeatMs;
-    this.electionMs = options.electionMs;
+    this.electionMs = electionMs;
     this.sizes = options.sizes ?? CORE_SIZES;
+
     this.acceptor = new Acceptor(recovered.promised, recovered.accepted, recovered.faulty);
     this.proposer = new Proposer();
-    this.flows = new Flows([], 0, options.electionMs);
     this.learner = new Learner(recovered.chosenUpTo, recovered.compactedUpTo, recovered.learned);
-    this.election = new Election(
-      options.self,
-      options.electionMs,
-      options.seed,
-      options.now,
-      recovered.promised,
-    );
-    this.heartbeats = new Heartbeats();
-    this.reads = new ReadIndexes(options.incarnation);
-    this.lease = new Lease();
-    this.grant = new Grant(options.self, recovered.promised, recovered.leaseMs ?? 0, options.now);
     this.catchUp = new CatchUp();
-    this.forwarding = new Forwarding(options.self, options.incarnation);
+    this.durability = new Durability(recovered.chosenUpTo);
+
+    this.election = new Election(self, electionMs, options.seed, now, recovered.promised);
+    this.heartbeats = new Heartbeats();
+    this.flows = new Flows([], 0, electionMs);
+    this.flowControl = new FlowControl();
+    this.stalls = new Stalls();
+    this.forwarding = new Forwarding(self, incarnation);
+    this.reads = new ReadIndexes(incarnation);
+    this.lease = new Lease();
+    this.grant = new Grant(self, recovered.promised, recovered.leaseMs ?? 0, now);
+    this.reconfiguration = new Reconfiguration();
+    this.snapshots = new Snapshots();
+    this.witness = new Witness();
+    this.damage = new Damage(now);
+    this.diskSpace = new DiskSpace(now);
     this.digests = new Digests();
-    this.recordedUpTo = recovered.chosenUpTo;
-    this.unsyncedChosen = [];
-    this.renewAt = options.now;
-    this.leadFullUntil = options.now;
-    this.noticedLost = NONE_LOST;
-    this.durableUpTo = recovered.chosenUpTo;
+    // If the log has lost its tail, a read shows how far the lost votes can go (A8).
     if (this.acceptor.isFreeFaulty) this.reads.add(OWN_READ);
   }
 
-  /** The membership used for canvasses, for being connected to a quorum, and for stepping down (E2, E3). */
+  /** A replica leads only while its own acceptor has promised nothing higher than the ballot that it leads (P6). */
+  get isLeading(): boolean {
+    return this.proposer.phase === "leading" && this.acceptor.promised === this.proposer.ballot;
+  }
+
+  /** The membership that votes on the first slot not known to be chosen. Elections and reads count its voters (E6). */
   get membership(): Membership {
     return this.memberships.of(this.learner.chosenUpTo + 1, this.learner.chosenUpTo);
   }
@@ -202,39 +192,42 @@ export class PaxosState {
     return audience;
   }
 
-  /** P6: a replica leads only while its own promise is the ballot it leads. */
-  get isLeading(): boolean {
-    return this.proposer.phase === "leading" && this.acceptor.promised === this.proposer.ballot;
-  }
-
+  /** At the leader: whether a quorum has acknowledged heartbeats that were sent within the last election timeout. */
   isQuorumConnected(now: number): boolean {
     return this.heartbeats.isQuorumConnected(now - this.electionMs, this.membership, this.self);
   }
 
-  /** The value of `accepted.upTo`: in all slots up to it, this replica voted at `ballot` or knows the chosen value. */
-  contiguousAt(ballot: number): Slot {
+  /** The last slot up to which, without a gap, this replica has either voted at `ballot` or knows the chosen value. */
+  contiguousAt(ballot: Ballot): Slot {
     let slot = this.learner.chosenUpTo + 1;
     while (this.learner.above.has(slot) || this.acceptor.votes.get(slot)?.ballot === ballot) slot += 1;
     return slot - 1;
   }
 
-  copy(): PaxosState {
-    const copy = Object.create(PaxosState.prototype) as PaxosState;
+  /** A copy that shares nothing that changes. The explorer takes one for each branch of a run. */
+  copy(): this {
+    const copy = Object.create(Object.getPrototypeOf(this)) as this;
     return Object.assign(copy, this, {
       acceptor: this.acceptor.copy(),
       proposer: this.proposer.copy(),
-      flows: this.flows.copy(),
       learner: this.learner.copy(),
+      catchUp: this.catchUp.copy(),
+      durability: this.durability.copy(),
       election: this.election.copy(),
       heartbeats: this.heartbeats.copy(),
+      flows: this.flows.copy(),
+      flowControl: this.flowControl.copy(),
+      stalls: this.stalls.copy(),
+      forwarding: this.forwarding.copy(),
       reads: this.reads.copy(),
       lease: this.lease.copy(),
       grant: this.grant.copy(),
-      catchUp: this.catchUp.copy(),
-      forwarding: this.forwarding.copy(),
+      reconfiguration: this.reconfiguration.copy(),
+      snapshots: this.snapshots.copy(),
+      witness: this.witness.copy(),
+      damage: this.damage.copy(),
+      diskSpace: this.diskSpace.copy(),
       digests: this.digests.copy(),
-      told: [...this.told],
-      unsyncedChosen: [...this.unsyncedChosen],
     });
   }
 }

@@ -131,7 +131,7 @@ export const LAYOUT: Layout = {
       words("index.ts"),
       words("teaching"),
       words("paxos.ts"),
-      words("dispatch.ts turn.ts describe.ts"),
+      words("dispatch.ts turn.ts describe.ts legacy"),
       // An extension's steps may prepare, propose or step down, so they are above the steps of Paxos.
       words("extensions/*/*steps.ts"),
       words("steps"),
@@ -147,6 +147,7 @@ export const LAYOUT: Layout = {
     "src/cli/etcd/serve/legacy": inSource("cli/etcd/serve/serve-command.ts"),
     "src/objects/legacy": inSource("objects/object-machine.ts"),
     "src/library/machine/legacy": inSource("library/machine/named-machine.ts"),
+    "src/paxos/legacy": inSource("paxos/paxos.ts"),
     "src/server/kv/legacy": inSource(
       "server/kv/persistence/loader.ts server/kv/persistence/stored-state-reader.ts",
     ),

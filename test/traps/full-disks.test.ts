@@ -20,7 +20,10 @@ function led(replicas: number): {
       cluster.run(200);
     },
     /** The replicas that refuse commands that grow the state, one digit each. */
-    state: () => cluster.ids.filter((id) => cluster.replica(id).core?.state.noticedFull === true).join(""),
+    state: () =>
+      cluster.ids
+        .filter((id) => cluster.replica(id).core?.state.diskSpace.reportedQuorumFull === true)
+        .join(""),
   };
 }
 

@@ -30,7 +30,7 @@ function isFree(cluster: Cluster, id: ReplicaId): boolean {
 /** Starts replica 2, which finds out how far its hidden votes go without waiting for a read. */
 function restartAware(cluster: Cluster): void {
   cluster.restart(2);
-  cluster.core(2).state.hiddenUpTo = 0;
+  cluster.core(2).state.damage.ownReadSlot = 0;
 }
 
 test("A8: at the ballot of the promise found at startup, the hidden vote may count: it is not void, and elects no leader", () => {

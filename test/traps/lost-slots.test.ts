@@ -5,7 +5,7 @@ import { test } from "node:test";
 import { ballotOf, LAST_SLOT } from "../../src/paxos/terms/ballot.js";
 import { Cluster } from "../core/cluster.js";
 
-const noticed = (cluster: Cluster, id: number) => cluster.core(id).state.noticedLost;
+const noticed = (cluster: Cluster, id: number) => cluster.core(id).state.damage.reportedLost;
 
 /** Three slots are chosen. Then the records of slot 2 are damaged at `bad`, and all replicas lose their watermarks. */
 function damagedAt(...bad: readonly number[]): Cluster {

@@ -58,7 +58,7 @@ test("F27: an offer of slots that are already known has no effect", () => {
   const of = cluster(3);
   of.step(1, { kind: "offered", from: 2, upTo: of.core(1).chosenUpTo });
   assert.equal(of.core(1).isLeading, true);
-  assert.equal(of.core(1).state.offeredUntil, 0);
+  assert.equal(of.core(1).state.snapshots.offeredUntil, 0);
 });
 
 test("F27: a replica that needs a snapshot does not run for leader until T after the last offer", () => {
@@ -110,7 +110,7 @@ test("A5: a snapshot at or below what is known to be chosen is ignored", () => {
   of.step(2, { kind: "installed", upTo: chosenUpTo - 1 });
   assert.equal(learner.chosenUpTo, chosenUpTo);
   assert.equal(learner.compactedUpTo, chosenUpTo - 1);
-  assert.equal(of.core(2).state.recordedUpTo, chosenUpTo);
+  assert.equal(of.core(2).state.durability.recordedUpTo, chosenUpTo);
 });
 
 test("A5: values known to be chosen above a gap are executed when a snapshot has closed the gap", () => {

@@ -19,7 +19,7 @@ export function describeCore(p: PaxosState, syncedTurn: number, mayHide: boolean
     faulty.join(),
     // Irrelevant if no vote can be hidden.
     acceptor.isFreeFaulty ? acceptor.foundPromise : "",
-    `l${learner.chosenUpTo} ${learner.compactedUpTo} ${learner.recentFrom} ${p.recordedUpTo}`,
+    `l${learner.chosenUpTo} ${learner.compactedUpTo} ${learner.recentFrom} ${p.durability.recordedUpTo}`,
     valuesOf(learner.above),
     valuesOf(learner.recent),
     describeProposer(p, syncedTurn, mayHide),
@@ -35,11 +35,7 @@ function valuesOf(values: ReadonlyMap<Slot, Value>): string {
 }
 
 /** What an idle proposer keeps of its last ballot is never used again: every handler checks the phase first. */
-function describeProposer(
-  { proposer, asksWitness }: PaxosState,
-  syncedTurn: number,
-  mayHide: boolean,
-): string {
+function describeProposer({ proposer, witness }: PaxosState, syncedTurn: number, mayHide: boolean): string {
   if (proposer.phase === "idle") return "";
   const { phaseOne, emptyAbove } = proposer;
   const isPromiseUnsynced = proposer.phase === "preparing" && proposer.promiseTurn > syncedTurn;
@@ -57,7 +53,7 @@ function describeProposer(
     // Matters only to a replica whose log has lost its end (A8).
     mayHide ? emptyAbove : "",
     `${proposer.waiting.length - proposer.waitingFrom} ${phaseOne.highestReported}`,
-    `${phaseOne.chosenUpTo} ${phaseOne.chosenBy} ${asksWitness}`,
+    `${phaseOne.chosenUpTo} ${phaseOne.chosenBy} ${witness.getsValues}`,
     reports.join(),
     flying.sort().join(),
   ].join("|");

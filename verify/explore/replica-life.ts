@@ -181,7 +181,7 @@ function start({ id, incarnation, memberships: initial, replicas, disk, now }: R
     electionMs: ELECTION_MS,
   });
   // The read of A8 is not explored. All slots are within alpha of the first, and that is what it would tell.
-  core.state.hiddenUpTo = 0;
+  core.state.damage.ownReadSlot = 0;
   const outbox = new Outbox(0);
   core.step({ kind: "abandonRead", id: OWN_READ }, now, outbox);
   for (let peer = 1; peer <= replicas; peer += 1) {

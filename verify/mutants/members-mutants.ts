@@ -76,7 +76,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     name: "A8 read",
     what: "a damaged replica believes a leader that may be behind",
     file: "src/paxos/steps/voiding.ts",
-    find: " && chosenUpTo >= p.hiddenUpTo",
+    find: " && chosenUpTo >= p.damage.ownReadSlot",
     replace: "",
     caughtBy: { search: "walks", scenario: "hidden-ends", check: "voidsOnlyVoid" },
   },
@@ -116,8 +116,9 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
     name: "V3 voted",
     what: "a replica reports slots that it has only voted for as known to be chosen",
     file: FOLLOWING,
-    find: "syncedUpTo: p.durableUpTo,",
-    replace: "syncedUpTo: Math.max(p.durableUpTo, p.voted?.ballot === m.ballot ? p.voted.upTo : 0),",
+    find: "syncedUpTo: p.durability.durableUpTo,",
+    replace:
+      "syncedUpTo: Math.max(p.durability.durableUpTo, p.voted?.ballot === m.ballot ? p.voted.upTo : 0),",
     also: [
       {
         file: FOLLOWING,
@@ -127,8 +128,8 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
       },
       {
         file: "src/paxos/steps/proposing.ts",
-        find: "while (p.unsyncedChosen.length",
-        replace: "if (p.voting?.turn <= turn) p.voted = p.voting; while (p.unsyncedChosen.length",
+        find: "p.durability.synced(turn);",
+        replace: "if (p.voting?.turn <= turn) p.voted = p.voting; p.durability.synced(turn);",
       },
     ],
     caughtBy: { search: "walks", check: "settled" },

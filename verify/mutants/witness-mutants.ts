@@ -48,8 +48,8 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     name: "W2 never",
     what: "the leader never sends values to a witness, not even when another voter is down",
     file: "src/paxos/steps/witnessing.ts",
-    find: "p.asksWitness = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);",
-    replace: "p.asksWitness = false;",
+    find: "p.witness.getsValues = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);",
+    replace: "p.witness.getsValues = false;",
     caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {

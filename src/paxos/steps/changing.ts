@@ -22,8 +22,8 @@ export function watchChange(p: PaxosState, now: number, out: Outbox): void {
   const { from, membership } = memberships.next;
   const synced = membership.voters.filter((voter) => syncedUpTo(p, voter) >= from - 1);
   if (!canSettle(membership, synced)) return;
-  if (p.settledFrom !== from) {
-    p.settledFrom = from;
+  if (p.reconfiguration.settledFrom !== from) {
+    p.reconfiguration.settledFrom = from;
     out.notices.push({ kind: "settled", from });
   }
   if (membership.voters.includes(p.self)) return;
@@ -32,5 +32,5 @@ export function watchChange(p: PaxosState, now: number, out: Outbox): void {
 
 /** Call this at the leader: the slot up to which `replica` has synced everything, as far as it has said so. */
 export function syncedUpTo(p: PaxosState, replica: ReplicaId): number {
-  return replica === p.self ? p.durableUpTo : (p.heartbeats.synced.get(replica) ?? 0);
+  return replica === p.self ? p.durability.durableUpTo : (p.heartbeats.synced.get(replica) ?? 0);
 }

@@ -16,20 +16,21 @@ const LONGEST_WAIT_MS = 60_000;
 
 /** Call this once a turn, before heartbeats are sent. */
 export function watchDiskSpace(p: PaxosState, now: number, out: Outbox): void {
-  if (p.isLeading && p.isFull && now >= p.leadFullUntil) handOverToRoomy(p, now, out);
-  if (p.hasLetOthersRun && (p.isLeading || p.election.hearsLeader(now))) p.hasLetOthersRun = false;
-  if (p.isLeading) p.isQuorumFull = !hasQuorumSpace(p);
+  if (p.isLeading && p.diskSpace.isFull && now >= p.diskSpace.nextTransferAt) handOverToRoomy(p, now, out);
+  if (p.diskSpace.hasDelayedCandidacy && (p.isLeading || p.election.hearsLeader(now)))
+    p.diskSpace.hasDelayedCandidacy = false;
+  if (p.isLeading) p.diskSpace.isQuorumFull = !hasQuorumSpace(p);
   // The leader decides. Once it is no longer heard, what it last said may be out of date.
-  else if (p.isQuorumFull && !p.election.hearsLeader(now)) p.isQuorumFull = false;
-  if (p.isQuorumFull === p.noticedFull) return;
-  p.noticedFull = p.isQuorumFull;
-  out.notices.push({ kind: "full", isFull: p.isQuorumFull });
+  else if (p.diskSpace.isQuorumFull && !p.election.hearsLeader(now)) p.diskSpace.isQuorumFull = false;
+  if (p.diskSpace.isQuorumFull === p.diskSpace.reportedQuorumFull) return;
+  p.diskSpace.reportedQuorumFull = p.diskSpace.isQuorumFull;
+  out.notices.push({ kind: "full", isFull: p.diskSpace.isQuorumFull });
 }
 
 /** This replica's disk has changed, or a peer has connected, so an earlier attempt to hand over says nothing. */
 export function forgetHandovers(p: PaxosState, now: number): void {
-  p.leadFullUntil = now;
-  p.fullHandovers = 0;
+  p.diskSpace.nextTransferAt = now;
+  p.diskSpace.transfers = 0;
 }
 
 /** To the one that is furthest, because one that needs a snapshot would hand back. */
@@ -38,12 +39,13 @@ function handOverToRoomy(p: PaxosState, now: number, out: Outbox): void {
   const roomy = p.others.filter((peer) => acked.has(peer) && !full.has(peer));
   roomy.sort((a, b) => (synced.get(b) ?? 0) - (synced.get(a) ?? 0));
   if (!roomy.some((peer) => transfer(p, peer, now, out))) return;
-  p.leadFullUntil = now + Math.min(p.electionMs * 2 ** p.fullHandovers, LONGEST_WAIT_MS);
-  p.fullHandovers += 1;
+  p.diskSpace.nextTransferAt = now + Math.min(p.electionMs * 2 ** p.diskSpace.transfers, LONGEST_WAIT_MS);
+  p.diskSpace.transfers += 1;
 }
 
 /** Replicas that have not reported a full disk count as having room. */
-function hasQuorumSpace({ membership, heartbeats, self, isFull }: PaxosState): boolean {
+function hasQuorumSpace({ membership, heartbeats, self, diskSpace }: PaxosState): boolean {
+  const { isFull } = diskSpace;
   if (heartbeats.full.size === 0 && !isFull) return true;
   let roomy = 0;
   for (const voter of membership.voters) {

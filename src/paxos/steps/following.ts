@@ -102,7 +102,7 @@ export function onHeartbeat(
   if (m.quorumConnected && m.ballot === p.election.leaderBallot) p.election.hearConnected(now);
   onWatermark(p, from, m.ballot, m.chosenUpTo, now + p.heartbeatMs, out);
   onVoices(p, m.digests, now, out);
-  p.isQuorumFull = m.full;
+  p.diskSpace.isQuorumFull = m.full;
   // R3: it ignores this leader's values, so the leader must not count on it, as a voter or as its successor.
   const waitsToVote = isBarred(p, m.ballot, now);
   if (waitsToVote) return;
@@ -112,11 +112,11 @@ export function onHeartbeat(
     kind: "heartbeatAck",
     ballot: m.ballot,
     round: m.round,
-    syncedUpTo: p.durableUpTo,
+    syncedUpTo: p.durability.durableUpTo,
     digestSlot: own?.slot ?? 0,
     digest: own?.digest ?? 0,
     damaged,
-    full: p.isFull,
+    full: p.diskSpace.isFull,
   };
   const leaseUntil = grantLease(p, m, now, out);
   out.send([from], leaseUntil === null ? ack : { ...ack, leaseUntil });

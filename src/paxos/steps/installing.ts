@@ -16,7 +16,7 @@ import { stopLeading } from "./stepping-down.js";
  */
 export function onOffered(p: PaxosState, from: ReplicaId, upTo: Slot, now: number, out: Outbox): void {
   if (upTo <= p.learner.chosenUpTo) return;
-  p.offeredUntil = now + p.electionMs;
+  p.snapshots.offeredUntil = now + p.electionMs;
   p.catchUp.askSoon(now + 2 * p.heartbeatMs);
   if (p.proposer.phase === "preparing") stopLeading(p, now, false);
   else transfer(p, from, now, out);
@@ -47,10 +47,9 @@ export function onInstalled(
     p.memberships = memberships;
     out.notices.push({ kind: "memberships", memberships });
   }
-  p.durableUpTo = Math.max(p.durableUpTo, upTo);
+  p.durability.install(upTo);
   p.acceptor.settleUpTo(upTo);
-  p.recordedUpTo = Math.max(p.recordedUpTo, upTo);
-  p.offeredUntil = 0;
+  p.snapshots.offeredUntil = 0;
   p.catchUp.settle(upTo);
   advance(p, out);
   if (p.isLeading) p.flows.reach(p.others);

@@ -79,7 +79,7 @@ export function startPrepare(p: PaxosState, now: number, out: Outbox, released: 
   p.election.see(ballot);
   p.election.canvass = null;
   p.election.candidacyAt = Number.POSITIVE_INFINITY;
-  p.catchUpUntil = 0;
+  p.election.catchUpUntil = 0;
   out.promise = ballot;
   p.proposer.prepare(ballot, p.learner.chosenUpTo + 1, out.turn, now);
   p.proposer.released = released;
@@ -135,7 +135,7 @@ export function onReject(p: PaxosState, m: RejectMessage, now: number): void {
 }
 
 export function sendHeartbeat(p: PaxosState, now: number, out: Outbox): void {
-  p.announcedUpTo = p.learner.chosenUpTo;
+  p.heartbeats.announcedUpTo = p.learner.chosenUpTo;
   sendRound(p, p.heartbeats.begin(now, p.heartbeatMs), p.audience, now, out);
 }
 
@@ -163,7 +163,7 @@ function sendRound(p: PaxosState, round: number, to: readonly ReplicaId[], now: 
     round,
     quorumConnected: p.isQuorumConnected(now),
     emptyAbove: emptyAbove(p),
-    full: p.isQuorumFull,
+    full: p.diskSpace.isQuorumFull,
     digests: p.digests.newest(p.membership.voters),
   };
   voidHidden(p, message, out);
@@ -251,14 +251,14 @@ function elapseIdle(p: PaxosState, now: number, out: Outbox): void {
   const isBound = p.grant.keepsOut(p.self, now);
   if (now >= election.candidacyAt) {
     // This replica needs a snapshot, so it could not make progress as the leader (F27).
-    if (now < p.offeredUntil) election.postpone(p.offeredUntil, 0, p.electionMs / 4);
+    if (now < p.snapshots.offeredUntil) election.postpone(p.snapshots.offeredUntil, 0, p.electionMs / 4);
     else if (election.hearsLeader(now)) {
       election.postpone(election.heardAt, p.electionMs, 2 * p.electionMs);
     } else if (isBound && !election.isSuspected) {
       election.postpone(p.grant.until, 0, p.heartbeatMs);
-    } else if (p.isFull && !p.hasLetOthersRun && p.others.length > 0) {
+    } else if (p.diskSpace.isFull && !p.diskSpace.hasDelayedCandidacy && p.others.length > 0) {
       // As the leader, it would refuse the commands that the others have room for (F29).
-      p.hasLetOthersRun = true;
+      p.diskSpace.hasDelayedCandidacy = true;
       election.postpone(now, p.electionMs, 1.5 * p.electionMs);
     } else {
       const round = election.begin(now);
@@ -273,8 +273,8 @@ function elapseIdle(p: PaxosState, now: number, out: Outbox): void {
   // A replica that lacks too many values to propose anything catches up first, but for no longer than T (E4).
   const missing = p.catchUp.heardUpTo - p.learner.chosenUpTo;
   if (missing > p.memberships.alpha) {
-    if (p.catchUpUntil === 0) p.catchUpUntil = now + p.electionMs;
-    if (now < p.catchUpUntil) return;
+    if (p.election.catchUpUntil === 0) p.election.catchUpUntil = now + p.electionMs;
+    if (now < p.election.catchUpUntil) return;
   }
   startPrepare(p, now, out);
 }

@@ -122,5 +122,5 @@ export function markChosen(p: PaxosState, slot: Slot, value: Value): void {
   if (proposal === undefined) return;
   assert(sameValue(proposal.value, value), "a leader that learns another value stops leading (P6)");
   p.proposer.remove(proposal);
-  if (proposal.callers.length > 0) p.told.push({ slot, callers: proposal.callers });
+  if (proposal.callers.length > 0) p.forwarding.toNotify.push({ slot, callers: proposal.callers });
 }

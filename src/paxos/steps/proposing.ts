@@ -38,7 +38,7 @@ export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
   if (p.memberships.next !== null) prepareNewest(p, p.memberships.next, now, out);
   for (const peer of p.others) {
     if (!p.flows.to(peer).isBehind) continue;
-    if (p.asksWitness || !isWitness(p, peer)) sendMissing(p, peer, now, out);
+    if (p.witness.getsValues || !isWitness(p, peer)) sendMissing(p, peer, now, out);
   }
 }
 
@@ -158,7 +158,7 @@ function propose(
 /** Followers with room for all the proposals share one message, which is encoded only once. */
 function sendFresh(p: PaxosState, fresh: readonly Proposal[], out: Outbox): void {
   if (fresh.length === 0) return;
-  p.announcedUpTo = p.learner.chosenUpTo;
+  p.heartbeats.announcedUpTo = p.learner.chosenUpTo;
   const all = p.others.filter((peer) => p.flows.to(peer).fresh === fresh.length);
   sendAccepts(p, all, fresh, out);
   for (const peer of p.others) {
@@ -234,9 +234,7 @@ function count(p: PaxosState, proposal: Proposal, voter: ReplicaId): void {
 
 /** Everything up to `turn` is on disk, so this replica's own votes and promise count (P1, P8). */
 export function onSynced(p: PaxosState, turn: number, now: number, out: Outbox): void {
-  while (p.unsyncedChosen.length > 0 && p.unsyncedChosen[0]!.turn <= turn) {
-    p.durableUpTo = Math.max(p.durableUpTo, p.unsyncedChosen.shift()!.upTo);
-  }
+  p.durability.synced(turn);
   if (p.grant.unsyncedTurn <= turn) p.grant.unsyncedTurn = 0;
   if (p.proposer.phase === "preparing" && p.proposer.promiseTurn <= turn) onOwnPromiseSynced(p, now, out);
   if (!p.isLeading) return;
@@ -284,8 +282,8 @@ function onSlowDisk(p: PaxosState, now: number, out: Outbox): void {
   const quickest = !own.isFull ? 0 : quickestDisk(p, own.age(now) / MUCH_SLOWER, now);
   if (quickest !== 0 && transfer(p, quickest, now, out)) {
     out.notices.push({ kind: "alarm", text: `${text}; another voter takes over the leadership` });
-  } else if (p.slowAt !== slot && !p.isFull) {
-    p.slowAt = slot;
+  } else if (p.flowControl.slowDiskSlot !== slot && !p.diskSpace.isFull) {
+    p.flowControl.slowDiskSlot = slot;
     out.notices.push({ kind: "alarm", text: `${text}; check that disk, and what else writes to it` });
   }
 }
@@ -307,13 +305,13 @@ function quickestDisk(p: PaxosState, ms: number, now: number): ReplicaId {
 function giveUpOn(p: PaxosState, oldest: Proposal, now: number, out: Outbox): void {
   const text = `no quorum for slot ${oldest.slot}`;
   const votes = [...oldest.votes];
-  if (p.preparedAnewAt !== p.learner.chosenUpTo) {
-    p.preparedAnewAt = p.learner.chosenUpTo;
+  if (p.flowControl.retriedAtSlot !== p.learner.chosenUpTo) {
+    p.flowControl.retriedAtSlot = p.learner.chosenUpTo;
     out.notices.push({ kind: "alarm", text: `${text}; retrying with a higher ballot`, votes });
     startPrepare(p, now, out);
     return;
   }
-  p.preparedAnewAt = -1;
+  p.flowControl.retriedAtSlot = -1;
   out.notices.push({ kind: "alarm", text: `${text}; another voter takes over the leadership`, votes });
   if (!transfer(p, 0, now, out)) startPrepare(p, now, out);
 }

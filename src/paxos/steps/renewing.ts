@@ -14,9 +14,9 @@ const PACE = 4;
 
 export function renewBallot(p: PaxosState, now: number, out: Outbox): void {
   const { heartbeats, electionMs } = p;
-  if (!p.isLeading || heartbeats.asking.size === 0 || now < p.renewAt) return;
+  if (!p.isLeading || heartbeats.asking.size === 0 || now < p.damage.nextBoostAt) return;
   const covering = [p.self, ...heartbeats.content(now - electionMs)];
   if (!isPhase1Quorum(p.membership, covering)) return;
-  p.renewAt = now + PACE * electionMs;
+  p.damage.nextBoostAt = now + PACE * electionMs;
   startPrepare(p, now, out);
 }

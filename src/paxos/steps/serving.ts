@@ -71,12 +71,12 @@ export function onForwarded(
 
 /** Sends the watermark to the replicas whose commands have been chosen. */
 export function tellCallers(p: PaxosState, out: Outbox): void {
-  if (p.told.length === 0) return;
+  if (p.forwarding.toNotify.length === 0) return;
   const { ballot } = p.proposer;
   const { chosenUpTo } = p.learner;
   const told = new Set<string>();
-  const later: typeof p.told = [];
-  for (const proposal of p.told) {
+  const later: typeof p.forwarding.toNotify = [];
+  for (const proposal of p.forwarding.toNotify) {
     if (proposal.slot > chosenUpTo) {
       later.push(proposal);
       continue;
@@ -87,7 +87,7 @@ export function tellCallers(p: PaxosState, out: Outbox): void {
       out.send([via], { kind: "forwarded", origin, ballot, chosenUpTo });
     }
   }
-  p.told = later;
+  p.forwarding.toNotify = later;
 }
 
 /**
@@ -96,15 +96,15 @@ export function tellCallers(p: PaxosState, out: Outbox): void {
  */
 export function announceChosen(p: PaxosState, now: number, out: Outbox): void {
   const { chosenUpTo } = p.learner;
-  if (!p.isLeading || chosenUpTo <= p.announcedUpTo) {
-    p.announceAt = Number.POSITIVE_INFINITY;
-  } else if (p.announceAt === Number.POSITIVE_INFINITY) {
-    p.announceAt = now + ANNOUNCE_MS;
-  } else if (now >= p.announceAt) {
+  if (!p.isLeading || chosenUpTo <= p.heartbeats.announcedUpTo) {
+    p.heartbeats.announceAt = Number.POSITIVE_INFINITY;
+  } else if (p.heartbeats.announceAt === Number.POSITIVE_INFINITY) {
+    p.heartbeats.announceAt = now + ANNOUNCE_MS;
+  } else if (now >= p.heartbeats.announceAt) {
     const { ballot } = p.proposer;
     for (const origin of p.audience) out.send([origin], { kind: "forwarded", origin, ballot, chosenUpTo });
-    p.announcedUpTo = chosenUpTo;
-    p.announceAt = Number.POSITIVE_INFINITY;
+    p.heartbeats.announcedUpTo = chosenUpTo;
+    p.heartbeats.announceAt = Number.POSITIVE_INFINITY;
   }
 }
 
@@ -114,7 +114,7 @@ export function announceTo(p: PaxosState, origin: ReplicaId, now: number, out: O
   const { ballot } = p.proposer;
   const { chosenUpTo } = p.learner;
   if (p.election.linked.has(origin)) out.send([origin], { kind: "forwarded", origin, ballot, chosenUpTo });
-  else p.announceAt = now;
+  else p.heartbeats.announceAt = now;
 }
 
 export function onReadIndex(p: PaxosState, from: ReplicaId, m: ReadIndexMessage, out: Outbox): void {
@@ -158,7 +158,7 @@ export function onReadIndexReply(
 
 function readReady(p: PaxosState, reads: readonly number[], slot: Slot, out: Outbox): void {
   for (const id of reads) {
-    if (id === OWN_READ) p.hiddenUpTo = slot;
+    if (id === OWN_READ) p.damage.ownReadSlot = slot;
     else out.notices.push({ kind: "readReady", id, slot });
   }
 }

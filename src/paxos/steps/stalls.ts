@@ -32,10 +32,11 @@ export function discountLongMessage(p: PaxosState, peer: ReplicaId, now: number)
 
 /** P7: what is unanswered may be the long message, or wait behind it. A copy would only queue up there too. */
 function postponeRepeats(p: PaxosState, peer: ReplicaId, now: number): void {
-  const { catchUp, longPromise } = p;
+  const { catchUp } = p;
+  const { longPromise } = p.stalls;
   if (peer === catchUp.askedLast) catchUp.askAt = Math.max(catchUp.askAt, now + p.electionMs);
   if (longPromise !== null && peer === promiseInFlightTo(p, now))
-    p.longPromise = { ...longPromise, movedAt: now };
+    p.stalls.longPromise = { ...longPromise, movedAt: now };
   const flow = p.flows.others.get(peer);
   if (flow !== undefined) flow.movedAt = now;
 }
@@ -44,11 +45,12 @@ function postponeRepeats(p: PaxosState, peer: ReplicaId, now: number): void {
 export function notePromise(p: PaxosState, parts: readonly PromiseMessage[], now: number): void {
   let bytes = 0;
   for (const { accepted } of parts) for (const { value } of accepted) bytes += value.length;
-  p.longPromise = bytes < LONG_PROMISE_BYTES ? null : { ballot: p.acceptor.promised, movedAt: now };
+  p.stalls.longPromise = bytes < LONG_PROMISE_BYTES ? null : { ballot: p.acceptor.promised, movedAt: now };
 }
 
 /** The candidate to which this replica's latest promise is still travelling, because it is long; 0 if there is none. */
-export function promiseInFlightTo({ longPromise, acceptor, electionMs }: PaxosState, now: number): ReplicaId {
+export function promiseInFlightTo({ stalls, acceptor, electionMs }: PaxosState, now: number): ReplicaId {
+  const { longPromise } = stalls;
   const isInFlight = longPromise?.ballot === acceptor.promised && now < longPromise.movedAt + electionMs / 2;
   return isInFlight ? replicaOf(acceptor.promised) : 0;
 }

@@ -6,7 +6,7 @@ export function stopLeading(p: PaxosState, now: number, soon: boolean): void {
   p.proposer.stop();
   p.lease.giveUp();
   p.reads.stop();
-  p.told = [];
+  p.forwarding.toNotify = [];
   p.forwarding.handAgain();
   p.election.stop(now, soon);
 }

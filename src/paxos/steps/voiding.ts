@@ -38,7 +38,7 @@ export function voidHidden(p: PaxosState, said: Said, out: Outbox): void {
 
 /** Whether no hidden vote matters above `emptyAbove`. */
 function isEnough(p: PaxosState, { ballot, emptyAbove: above, chosenUpTo }: Said): boolean {
-  return above < LAST_SLOT && ballot > p.acceptor.foundPromise && chosenUpTo >= p.hiddenUpTo;
+  return above < LAST_SLOT && ballot > p.acceptor.foundPromise && chosenUpTo >= p.damage.ownReadSlot;
 }
 
 /**

@@ -10,20 +10,20 @@ import { isPhase1Quorum } from "../terms/membership.js";
 import type { Outbox } from "../terms/outbox.js";
 
 export function watchLost(p: PaxosState, now: number, out: Outbox): void {
-  const before = p.noticedLost;
+  const before = p.damage.reportedLost;
   const found = p.isLeading ? lostSlots(p, now) : lostEnds(p, now);
   // Nearly always there is no loss, before or now.
   if (found === before) return;
   const isAsBefore = isSame(found.slots, before.slots) && isSame(found.unheard, before.unheard);
   if (isAsBefore && found.from === before.from) return;
-  p.noticedLost = found;
+  p.damage.reportedLost = found;
   out.notices.push({ kind: "lost", ...found });
 }
 
 /** For a replica that does not lead: whatever it reported as a leader or candidate stands until it hears a leader. */
 function lostEnds(p: PaxosState, now: number): LostSlots {
   const { proposer } = p;
-  const told = p.election.hearsLeader(now) ? NONE_LOST : p.noticedLost;
+  const told = p.election.hearsLeader(now) ? NONE_LOST : p.damage.reportedLost;
   // Some promises may still be on their way.
   if (proposer.phase !== "preparing" || now < proposer.startedAt + p.electionMs / 2) return told;
   const { phaseOne } = proposer;

@@ -19,8 +19,8 @@ export function watchWitness(p: PaxosState, now: number): void {
   const { membership, memberships, flows } = p;
   const newest = memberships.newest.membership;
   if (membership.witness === undefined && newest.witness === undefined) return;
-  p.asksWitness = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);
-  if (p.asksWitness) return;
+  p.witness.getsValues = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);
+  if (p.witness.getsValues) return;
   for (const peer of p.others) {
     const flow = flows.to(peer);
     // Once it is asked, it gets everything that is still in flight.

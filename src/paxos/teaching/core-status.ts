@@ -23,13 +23,13 @@ export interface CoreStatus {
 export const NO_VOTES: CoreStatus["votes"] = new Map();
 
 export function statusOf(state: PaxosState): CoreStatus {
-  const { acceptor, election, learner, proposer, isLeading, noticedLeader } = state;
+  const { acceptor, election, learner, proposer, isLeading } = state;
   const isCandidate = proposer.phase === "preparing";
   const isActive = isLeading || isCandidate;
   return {
     role: isLeading ? "leader" : isCandidate ? "candidate" : "follower",
     ballot: isActive ? proposer.ballot : 0,
-    leader: acceptor.promised > election.leaderBallot ? 0 : noticedLeader,
+    leader: acceptor.promised > election.leaderBallot ? 0 : election.reportedLeader,
     promised: acceptor.promised,
     promises: isActive ? proposer.phaseOne.reports.map(({ replica }) => replica) : [],
     votes: isLeading

@@ -8,13 +8,12 @@ function waitingAtLeader(numbers: readonly number[]): PaxosState {
   const none = { size: 0 };
   const waiting = numbers.map((number) => ({ command: { origin: 1, incarnation: 1, number }, via: 2 }));
   const state = {
-    forwarding: { pending: none, unsent: [] },
+    forwarding: { pending: none, unsent: [], toNotify: [] },
     proposer: { waiting, inFlight: none },
-    told: [],
     acceptor: { votes: none },
     learner: { above: none },
     reads: { open: none, attempts: [], waiting: [], rounds: [] },
-    unsyncedChosen: [],
+    durability: { unsynced: [] },
   };
   return state as unknown as PaxosState;
 }

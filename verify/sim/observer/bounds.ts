@@ -22,7 +22,7 @@ const BOUNDS: readonly (readonly [string, number, (state: PaxosState) => number]
   ["commands to be handed over", OF_CLIENTS, ({ forwarding }) => forwarding.unsent.length],
   ["commands that wait at the leader", OF_CLIENTS, ({ proposer }) => proposer.waiting.length],
   ["slots in flight", DEFAULT_ALPHA, ({ proposer }) => proposer.inFlight.size],
-  ["commands to be told chosen", OF_SLOTS, ({ told }) => told.length],
+  ["commands to be told chosen", OF_SLOTS, ({ forwarding }) => forwarding.toNotify.length],
   ["votes", OF_SLOTS, ({ acceptor }) => acceptor.votes.size],
   ["chosen values after a gap", OF_LOG, ({ learner }) => learner.above.size],
   ["reads without an answer", OF_CLIENTS, ({ reads }) => reads.open.size],
@@ -30,7 +30,7 @@ const BOUNDS: readonly (readonly [string, number, (state: PaxosState) => number]
   ["questions for reads", 256 + OF_CLIENTS, ({ reads }) => reads.attempts.length],
   ["reads that wait at the leader", 256, ({ reads }) => reads.waiting.length],
   ["rounds that confirm reads", 256, ({ reads }) => reads.rounds.length],
-  ["turns that are not synced", OF_TURNS, ({ unsyncedChosen }) => unsyncedChosen.length],
+  ["turns that are not synced", OF_TURNS, ({ durability }) => durability.unsynced.length],
 ];
 
 export function bounds(id: ReplicaId, state: PaxosState): void {

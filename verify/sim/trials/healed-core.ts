@@ -198,7 +198,7 @@ export class HealedCore {
     const first = all[0];
     if (first === undefined || first.appliedUpTo !== first.chosenUpTo) return false;
     if (all.some((one) => one?.isOutOfSpace)) return false;
-    if (this.hosts.some(({ core }) => core?.paxos.state.isQuorumFull)) return false;
+    if (this.hosts.some(({ core }) => core?.paxos.state.diskSpace.isQuorumFull)) return false;
     return all.every((one) => one?.appliedUpTo === first.appliedUpTo && one.chosenUpTo === first.chosenUpTo);
   }
 

@@ -25,7 +25,7 @@ function start(found: Ballot, faulty: readonly Faulty[], chosenUpTo = 0, replica
     heartbeatMs: 50,
     electionMs: 500,
   });
-  paxos.state.hiddenUpTo = 0;
+  paxos.state.damage.ownReadSlot = 0;
   return paxos;
 }
 

@@ -59,6 +59,11 @@ export class Election {
   via: ReplicaId = 0;
   /** When a peer with a state last offered to be that way. */
   offeredWayAt = Number.NEGATIVE_INFINITY;
+  /** This replica has won a pre-vote, and waits until then for chosen values that it lacks (E4); 0 if it does not. */
+  catchUpUntil = 0;
+  /** The leader and its ballot, as the last `leader` notice has reported them; both 0 if there is no leader. */
+  reportedLeader: ReplicaId = 0;
+  reportedBallot: Ballot = 0;
 
   constructor(self: ReplicaId, timeout: number, seed: number, now: number, promised: Ballot) {
     this.self = self;

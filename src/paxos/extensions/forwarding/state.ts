@@ -2,12 +2,19 @@
 // to the leader, and again to each later leader (X1). If a command is chosen twice, sessions ensure that it takes
 // effect only once.
 import { isRenewalDue } from "../../../base/renewal.js";
-import type { Ballot, ReplicaId } from "../../terms/ballot.js";
+import type { Caller } from "../../roles/proposer.js";
+import type { Ballot, ReplicaId, Slot } from "../../terms/ballot.js";
 import { CORE_SIZES } from "../../terms/sizes.js";
 import { type Command, commandSize } from "../../terms/value.js";
 import { retransmitTimeout } from "../flow-control/retransmit-timeout.js";
 
 const NOTHING: readonly Command[][] = [];
+
+/** The replicas to tell that their commands are chosen, as soon as `chosenUpTo` reaches the slot. */
+export interface ChosenForCallers {
+  readonly slot: Slot;
+  readonly callers: readonly Caller[];
+}
 
 export class Forwarding {
   readonly self: ReplicaId;
@@ -28,6 +35,8 @@ export class Forwarding {
   lately = 0;
   /** How often everything was sent again because this command was late. */
   repeats = 0;
+  /** At the leader: chosen proposals with forwarded commands, whose senders have not been told yet. Empty otherwise. */
+  toNotify: ChosenForCallers[] = [];
 
   constructor(self: ReplicaId, incarnation: number) {
     this.self = self;
@@ -114,6 +123,7 @@ export class Forwarding {
     const copy = Object.assign(new Forwarding(this.self, this.incarnation), this);
     copy.pending = new Map(this.pending);
     copy.unsent = [...this.unsent];
+    copy.toNotify = [...this.toNotify];
     return copy;
   }
 }

@@ -36,6 +36,10 @@ export class Heartbeats {
   /** Until then, a round for reads need not go to every replica. */
   quorumOnlyUntil = 0;
   nextAt = 0;
+  /** The latest commit index that this replica has sent to the followers as their leader. At most `chosenUpTo`. */
+  announcedUpTo: Slot = 0;
+  /** When to send a newer commit index in a message of its own; Infinity if there is nothing to announce. */
+  announceAt = Number.POSITIVE_INFINITY;
 
   constructor() {
     this.sent = [];

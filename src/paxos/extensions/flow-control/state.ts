@@ -1,0 +1,23 @@
+// Flow control. Without it, a leader sends values faster than a slow link or disk can take them. Heartbeats then wait
+// behind the values, and the followers replace a healthy leader. And nobody would send a lost `accept` again, so its
+// slot would hold up all later ones.
+//
+// The leader therefore tracks what is in flight to each voter (`progress.ts`), sends only what there is room for, and
+// sends again what was lost. If a proposal is still not chosen, the leader tries a new ballot, and then lets another
+// replica lead (P7).
+import type { Slot } from "../../terms/ballot.js";
+
+/** What the leader has already done about late proposals. It outlasts a ballot, unlike the progress of the voters. */
+export class FlowControl {
+  /**
+   * The value of `chosenUpTo` when this replica last took a new ballot because a proposal was late; -1 if it has not.
+   * If the value is the same when a proposal is late again, the new ballot has not helped.
+   */
+  retriedAtSlot: Slot = -1;
+  /** The slot for which this replica last raised the alarm that its own disk is slow; 0 if none. */
+  slowDiskSlot: Slot = 0;
+
+  copy(): FlowControl {
+    return Object.assign(new FlowControl(), this);
+  }
+}
