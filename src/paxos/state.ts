@@ -4,7 +4,7 @@ import { Damage } from "./extensions/damage/state.js";
 import { DiskSpace } from "./extensions/disk-space/state.js";
 import { Digests } from "./extensions/divergence/state.js";
 import { Election } from "./extensions/election/state.js";
-import { Flows } from "./extensions/flow-control/progress.js";
+import { ProgressTracker } from "./extensions/flow-control/progress.js";
 import { FlowControl } from "./extensions/flow-control/state.js";
 import { Forwarding } from "./extensions/forwarding/state.js";
 import { Heartbeats } from "./extensions/heartbeats/state.js";
@@ -91,7 +91,7 @@ export class PaxosState {
   /** At the leader: its heartbeats, and what the followers have answered. */
   readonly heartbeats: Heartbeats;
   /** At the leader: what is in flight to each voter. Each new ballot replaces it. */
-  flows: Flows;
+  flows: ProgressTracker;
   /** What this replica has done about late proposals. */
   readonly flowControl: FlowControl;
   /** A long promise that may still be on its way. */
@@ -138,7 +138,7 @@ export class PaxosState {
 
     this.election = new Election(self, electionMs, options.seed, now, recovered.promised);
     this.heartbeats = new Heartbeats();
-    this.flows = new Flows([], 0, electionMs);
+    this.flows = new ProgressTracker([], 0, electionMs);
     this.flowControl = new FlowControl();
     this.stalls = new Stalls();
     this.forwarding = new Forwarding(self, incarnation);

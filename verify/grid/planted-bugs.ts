@@ -28,7 +28,7 @@ export const PLANTED_BUGS: readonly PlantedBug[] = [
   {
     name: "silent loss",
     what: "nobody says which slots are lost",
-    file: "src/paxos/steps/watching-losses.ts",
+    file: "src/paxos/extensions/damage/lost-slot-steps.ts",
     find: "slots.push(slot);",
     replace: "",
     shownBy: "log/4095",

@@ -1,13 +1,14 @@
 // Wrong readings of the rules of acceptors and learners (A1-A4, L1-L4, S13).
 import type { Mutant } from "./mutant.js";
 
-const FOLLOWING = "src/paxos/steps/following.ts";
+const PHASE_2_STEPS = "src/paxos/steps/phase-2.ts";
+const LEARN_STEPS = "src/paxos/steps/learn.ts";
 
 export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
   {
     name: "M1",
     what: "a promise leaves before it is on disk",
-    file: FOLLOWING,
+    file: "src/paxos/steps/phase-1.ts",
     find: "out.sendAfterSync([from], part)",
     replace: "out.send([from], part)",
     caughtBy: { search: "walks", check: "persistBeforeSend" },
@@ -15,7 +16,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
   {
     name: "M2",
     what: "`accepted` leaves before the vote is on disk",
-    file: FOLLOWING,
+    file: PHASE_2_STEPS,
     find: "out.sendAfterSync([from], { kind",
     replace: "out.send([from], { kind",
     caughtBy: { search: "walks", check: "persistBeforeSend" },
@@ -39,14 +40,14 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
   {
     name: "M18",
     what: "a watermark makes votes of other ballots chosen",
-    file: "src/paxos/steps/learning.ts",
-    find: "if (vote?.ballot === ballot)",
+    file: LEARN_STEPS,
+    find: "if (vote?.ballot === m.ballot)",
     replace: "if (vote !== undefined)",
     also: [
       {
-        file: "src/paxos/steps/learning.ts",
-        find: "if (vote.slot <= upTo && vote.ballot === ballot)",
-        replace: "if (vote.slot <= upTo)",
+        file: LEARN_STEPS,
+        find: "if (vote.slot <= m.chosenUpTo && vote.ballot === m.ballot)",
+        replace: "if (vote.slot <= m.chosenUpTo)",
       },
     ],
     caughtBy: { search: "walks", check: "learnsOnlyChosen" },
@@ -62,7 +63,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
   {
     name: "F1",
     what: "a late accept is stored over a slot that is known chosen",
-    file: FOLLOWING,
+    file: PHASE_2_STEPS,
     find: "if (p.learner.isChosen(slot))",
     replace: "if (false)",
     caughtBy: { search: "walks", check: "chosenSlotsAreLeft" },
@@ -70,15 +71,15 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
   {
     name: "F2",
     what: "a leader that learns another value than its own for a slot leads on",
-    file: "src/paxos/steps/learning.ts",
-    find: "stopLeading(p, now, true);",
+    file: LEARN_STEPS,
+    find: 'stepDown(p, now, "soon");',
     replace: "p.proposer.remove(proposal);",
     caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
     name: "F4",
     what: "a replica leads on after its own acceptor has promised another ballot",
-    file: FOLLOWING,
+    file: "src/paxos/steps/step-down.ts",
     find: 'out.promise = p.acceptor.promised;\n    if (p.proposer.phase !== "idle")',
     replace: "out.promise = p.acceptor.promised;\n    if (false)",
     also: [
@@ -93,7 +94,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
   {
     name: "F20",
     what: "`accepted.upTo` is the highest slot accepted, gaps or not",
-    file: FOLLOWING,
+    file: PHASE_2_STEPS,
     find: "const upTo = p.contiguousAt(m.ballot);",
     replace: "const upTo = m.firstSlot + m.values.length - 1;",
     caughtBy: { search: "walks", check: "persistBeforeSend" },
@@ -101,13 +102,13 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
   {
     name: "F30",
     what: "an acceptor that is behind drops accepts of slots that it is not near",
-    file: FOLLOWING,
+    file: PHASE_2_STEPS,
     find: "if (p.learner.isChosen(slot))",
     replace: "if (p.learner.isChosen(slot) || slot > p.learner.chosenUpTo + 2)",
     // The `accepted` message must not include them either.
     also: [
       {
-        file: FOLLOWING,
+        file: PHASE_2_STEPS,
         find: "slots.push(slot);",
         replace:
           "if (p.learner.isChosen(slot) || p.acceptor.votes.get(slot)?.ballot === m.ballot)\n            slots.push(slot);",

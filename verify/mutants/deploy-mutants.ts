@@ -39,7 +39,7 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
   {
     name: "C3 old digests",
     what: "digests from before the operator's choice still count",
-    file: "src/paxos/steps/diverging.ts",
+    file: "src/paxos/extensions/divergence/steps.ts",
     find: "p.digests.forgetAll();",
     replace: "",
     caughtBy: { search: "deploys", check: "differs from another one again" },

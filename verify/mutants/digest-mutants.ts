@@ -5,10 +5,10 @@ export const DIGEST_MUTANTS: readonly Mutant[] = [
   {
     name: "F14",
     what: "the leader's digest is taken for that of all others: whoever differs from it is fenced",
-    file: "src/paxos/steps/following.ts",
-    find: "onVoices(p, m.digests, now, out);",
+    file: "src/paxos/extensions/heartbeats/steps.ts",
+    find: "onDigests(p, m.digests, now, out);",
     replace:
-      "const told = m.digests.filter((d) => d.replica === from); for (const replica of p.others) onVoices(p, told.map((d) => ({ ...d, replica })), now, out);",
+      "const told = m.digests.filter((d) => d.replica === from); for (const replica of p.others) onDigests(p, told.map((d) => ({ ...d, replica })), now, out);",
     caughtBy: { search: "cluster", scenario: "rotting-states", check: "fencesTheWrong" },
   },
   {

@@ -2,15 +2,15 @@
 import type { Mutant } from "./mutant.js";
 
 const ELECTION = "src/paxos/extensions/election/state.ts";
-const LEADERSHIP = "src/paxos/steps/leadership.ts";
-const SERVING = "src/paxos/steps/serving.ts";
 const FOLLOWER_READS = "test/traps/follower-reads.test.ts";
+const ELECTION_STEPS = "src/paxos/extensions/election/steps.ts";
+const READ_STEPS = "src/paxos/extensions/reads/steps.ts";
 
 export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "M31",
     what: "a leader answers reads without asking whether it still leads",
-    file: SERVING,
+    file: READ_STEPS,
     find: "if (!p.heartbeats.isConfirmed(round, membership, p.self))",
     replace: "if (round < 0)",
     caughtBy: { search: "walks", check: "linearizableRead" },
@@ -18,7 +18,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "R8 promise",
     what: "a follower confirms its own read whatever it has promised",
-    file: SERVING,
+    file: READ_STEPS,
     find: " || promised > p.proposer.ballot",
     replace: "",
     caughtBy: { tests: FOLLOWER_READS },
@@ -26,7 +26,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "R8 recovery",
     what: "a leader answers a follower's read before it has recovered",
-    file: SERVING,
+    file: READ_STEPS,
     find: "needsRound(id) || !hasRecovered(p)",
     replace: "needsRound(id)",
     caughtBy: { search: "walks", check: "linearizableRead" },
@@ -34,7 +34,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "R8 pair",
     what: "the leader and any other replica confirm a read",
-    file: SERVING,
+    file: READ_STEPS,
     find: "makesPhase2Quorum(membership, confirming.length)",
     replace: "true",
     caughtBy: { tests: FOLLOWER_READS },
@@ -42,7 +42,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "R8 voters",
     what: "the first voters confirm a follower's read",
-    file: SERVING,
+    file: READ_STEPS,
     find: "const { membership } = p;",
     replace: "const membership = p.memberships.first;",
     caughtBy: { tests: FOLLOWER_READS },
@@ -50,7 +50,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "R8 relay",
     what: "a relay passes on its own promise",
-    file: SERVING,
+    file: READ_STEPS,
     find: "{ ...m, hops:",
     replace: "{ ...m, promised: p.acceptor.promised, hops:",
     caughtBy: { tests: FOLLOWER_READS },
@@ -58,7 +58,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "R8 relay counted",
     what: "a relay counts in place of the origin",
-    file: SERVING,
+    file: READ_STEPS,
     find: "(isConfirmedByOrigin(p, m))",
     replace: "(isConfirmedByOrigin(p, { ...m, origin: from }))",
     caughtBy: { tests: FOLLOWER_READS },
@@ -66,7 +66,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "R8 hidden votes",
     what: "the read of A8 is answered without a heartbeat round",
-    file: SERVING,
+    file: READ_STEPS,
     find: "needsRound(id) || ",
     replace: "",
     caughtBy: { tests: FOLLOWER_READS },
@@ -74,12 +74,12 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "M32",
     what: "a new leader confirms reads before everything reported to it is chosen",
-    file: SERVING,
+    file: READ_STEPS,
     find: "if (proposer.phaseOne.recoverUpTo > slot)",
     replace: "if (slot < 0)",
     also: [
       {
-        file: SERVING,
+        file: READ_STEPS,
         find: "return proposer.phaseOne.isCovered(slot + 1, p.membership);",
         replace: "return true;",
       },
@@ -89,7 +89,7 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "M33",
     what: "a read is confirmed by the answers to a round that began before it",
-    file: SERVING,
+    file: READ_STEPS,
     find: "reads.ride(p.heartbeats.round, slot, p.membership);",
     replace: "reads.ride(p.heartbeats.round - 4, slot, p.membership);",
     caughtBy: { search: "walks", check: "linearizableRead" },
@@ -97,28 +97,28 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "M33 position",
     what: "a read is answered from where the leader was a round ago",
-    file: SERVING,
-    find: "answerRead(p, request, slot, out);",
-    replace: "answerRead(p, request, Math.max(0, slot - 1), out);",
+    file: READ_STEPS,
+    find: "answerRead(p, read, slot, out);",
+    replace: "answerRead(p, read, Math.max(0, slot - 1), out);",
     caughtBy: { search: "walks", check: "linearizableRead" },
   },
   {
     name: "M42",
     what: "a candidate prepares without asking whether a quorum is willing",
-    file: LEADERSHIP,
-    find: "if (!election.isElectable(membership))",
+    file: ELECTION_STEPS,
+    find: "if (!election.isElectable(p.membership))",
     replace: "if (election.canvass === null)",
     caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },
   {
     name: "M42 deaf",
     what: "a leader that no quorum hears leads on",
-    file: LEADERSHIP,
+    file: ELECTION_STEPS,
     find: "if (now - p.proposer.startedAt >= p.electionMs && !p.isQuorumConnected(now))",
     replace: "if (now < 0)",
     also: [
       {
-        file: LEADERSHIP,
+        file: "src/paxos/extensions/heartbeats/hooks.ts",
         find: "quorumConnected: p.isQuorumConnected(now)",
         replace: "quorumConnected: true",
       },
@@ -136,8 +136,8 @@ export const ELECTION_MUTANTS: readonly Mutant[] = [
   {
     name: "F25",
     what: "who is handed the leadership is refused, for the others have just heard the leader",
-    file: LEADERSHIP,
-    find: "startPrepare(p, now, out, m.hadLease === true ? m.ballot : 0);",
+    file: "src/paxos/extensions/transfer/steps.ts",
+    find: "startPrepare(p, now, out, m.hadLease === true ? m.ballot : NO_BALLOT);",
     replace: "p.election.postpone(now, 0, 0);",
     caughtBy: { search: "cluster", scenario: "partial-cuts", check: "progress" },
   },

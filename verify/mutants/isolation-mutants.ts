@@ -13,7 +13,7 @@ const OF_LINKS: readonly Mutant[] = [
   {
     name: "P7 slow learn",
     what: "a value is requested again while it is arriving",
-    file: "src/paxos/steps/stalls.ts",
+    file: "src/paxos/extensions/stalls/steps.ts",
     find: "peer === catchUp.askedLast",
     replace: "false",
     caughtBy: { tests: "test/cluster/slow-links.test.ts" },
@@ -21,8 +21,8 @@ const OF_LINKS: readonly Mutant[] = [
   {
     name: "P7 slow promise",
     what: "each repeated prepare gets another copy of a long promise",
-    file: "src/paxos/steps/following.ts",
-    find: "promiseInFlightTo(p, now) === from",
+    file: "src/paxos/steps/phase-1.ts",
+    find: "stalls.promiseInFlightTo(p, now) === from",
     replace: "false",
     caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },

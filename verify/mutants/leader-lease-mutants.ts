@@ -3,11 +3,9 @@ import type { Mutant } from "./mutant.js";
 
 const TERMS = "src/paxos/terms/lease-terms.ts";
 const LEASE = "src/paxos/extensions/leases/state.ts";
-const LEASING = "src/paxos/steps/leasing.ts";
-const FOLLOWING = "src/paxos/steps/following.ts";
-const SERVING = "src/paxos/steps/serving.ts";
 const PATH = "src/library/replica/engine/command-path.ts";
-const PAXOS = "src/paxos/paxos.ts";
+const LEASE_STEPS = "src/paxos/extensions/leases/steps.ts";
+const LEASE_HOOKS = "src/paxos/extensions/leases/hooks.ts";
 /** For races that the simulator reaches too rarely. */
 const tests = "test/traps/leader-leases.test.ts";
 
@@ -40,7 +38,7 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 recovery",
     what: "a new leader uses its lease before it has recovered",
-    file: SERVING,
+    file: LEASE_STEPS,
     find: " && hasRecovered(p);",
     replace: ";",
     caughtBy: { search: "leases", check: "linearizableRead" },
@@ -48,7 +46,7 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 arrival",
     what: "a lease runs from when the grant arrives",
-    file: SERVING,
+    file: LEASE_STEPS,
     find: "p.lease.add(from, m.leaseUntil)",
     replace: "p.lease.add(from, p.lease.terms ? now + p.lease.terms.ms * (1 - p.lease.terms.drift) : 0)",
     caughtBy: { search: "leases", check: "linearizableRead" },
@@ -56,7 +54,7 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 pause",
     what: "a pause of the leader does not count against its lease",
-    file: "src/paxos/steps/stalls.ts",
+    file: "src/paxos/extensions/stalls/steps.ts",
     find: "p.heartbeats.discountPause(ms);",
     replace:
       "p.heartbeats.discountPause(ms); for (const [id, at] of p.lease.grants) p.lease.add(id, at + ms);",
@@ -65,15 +63,15 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 check",
     what: "the lease is checked with a time from before the read arrived",
-    file: PAXOS,
-    find: "readByLease(p, now, outbox);",
-    replace: "readByLease(p, p.before ?? now, outbox); p.before = now;",
+    file: "src/paxos/turn.ts",
+    find: "leases.answerReads(p, now, out);",
+    replace: "leases.answerReads(p, p.before ?? now, out); p.before = now;",
     caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
     name: "F19 closed",
     what: "a closed connection ends a grant",
-    file: PAXOS,
+    file: "src/paxos/dispatch.ts",
     find: "p.election.linkDown(event.peer, now);",
     replace:
       "p.election.linkDown(event.peer, now); if (p.grant.ballot % 65536 === event.peer) p.grant.release(p.grant.ballot);",
@@ -90,7 +88,7 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 candidate",
     what: "a granter refuses others, but runs for leader itself",
-    file: "src/paxos/steps/leadership.ts",
+    file: "src/paxos/extensions/election/steps.ts",
     find: "const isBound = p.grant.keepsOut(p.self, now);",
     replace: "const isBound = false;",
     caughtBy: { search: "leases", check: "linearizableRead" },
@@ -98,7 +96,7 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "R5",
     what: "the successor of a leader that hands over waits for the lease to end",
-    file: FOLLOWING,
+    file: LEASE_HOOKS,
     find: "if (m.released !== undefined)",
     replace: "if (false)",
     caughtBy: { search: "leases", check: "progress" },
@@ -114,7 +112,7 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "R7 granter",
     what: "a step forward of the time of day also ends a grant",
-    file: PAXOS,
+    file: LEASE_STEPS,
     find: "p.lease.giveUp();",
     replace: "p.lease.giveUp(); p.grant.release(p.grant.ballot);",
     caughtBy: { search: "leases", check: "linearizableRead" },
@@ -125,7 +123,7 @@ const SICK: readonly Mutant[] = [
   {
     name: "R6",
     what: "a leader that keeps failing gets a new lease each time it is back",
-    file: LEASING,
+    file: LEASE_STEPS,
     find: "if (grant.distrusts(replicaOf(m.ballot), now))",
     replace: "if (false)",
     caughtBy: { tests: "verify/sim/trials/sick-member.search.test.ts" },
@@ -133,7 +131,7 @@ const SICK: readonly Mutant[] = [
   {
     name: "R6 silence",
     what: "a leader is distrusted only if its connection closes, not if it falls silent",
-    file: PAXOS,
+    file: LEASE_STEPS,
     find: "if (!p.election.hearsLeader(now))",
     replace: "if (p.election.isSuspected)",
     caughtBy: { tests: "verify/sim/trials/sick-member.search.test.ts" },
@@ -152,7 +150,7 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "F19 voters",
     what: "grants are counted over former voters",
-    file: SERVING,
+    file: LEASE_STEPS,
     find: "p.lease.isHeld(now, p.membership, p.self)",
     replace: "p.lease.isHeld(now, p.memberships.first, p.self)",
     caughtBy: { tests },
@@ -160,23 +158,23 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "F19 prepare",
     what: "a granter refuses canvasses, but not a prepare",
-    file: FOLLOWING,
-    find: "if (isBarred(p, m.ballot, now))",
-    replace: "if (false)",
+    file: LEASE_HOOKS,
+    find: "return !isBarred(p, m.ballot, now);",
+    replace: "return true;",
     caughtBy: { tests },
   },
   {
     name: "F19 accept",
     what: "a granter refuses a prepare, but not an accept",
-    file: FOLLOWING,
-    find: " || isBarred(p, m.ballot, now))",
-    replace: ")",
+    file: "src/paxos/steps/phase-2.ts",
+    find: "if (leases.isBarred(p, m.ballot, now))",
+    replace: "if (false)",
     caughtBy: { tests },
   },
   {
     name: "F19 shorter",
     what: "a shorter length is saved while a longer grant is running",
-    file: LEASING,
+    file: LEASE_STEPS,
     find: " && grant.until <= now + ms",
     replace: "",
     caughtBy: { tests },
@@ -184,7 +182,7 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "F19 unsaved",
     what: "a lease is granted before its length is on disk",
-    file: LEASING,
+    file: LEASE_STEPS,
     find: "!isSaved || ",
     replace: "",
     caughtBy: { tests },
@@ -192,7 +190,7 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "F19 released",
     what: "a handover ends any grant, also that of a later leader",
-    file: FOLLOWING,
+    file: LEASE_HOOKS,
     find: "p.grant.release(m.released)",
     replace: "p.grant.release(p.grant.ballot)",
     caughtBy: { tests },
@@ -208,8 +206,8 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "R5 silent",
     what: "a replica acknowledges a leader for which it cannot vote",
-    file: FOLLOWING,
-    find: "if (waitsToVote)",
+    file: "src/paxos/extensions/heartbeats/steps.ts",
+    find: "if (isBarred(p, m.ballot, now))",
     replace: "if (false)",
     caughtBy: { tests },
   },
@@ -224,9 +222,9 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "R7 late",
     what: "grants that were asked for before a sleep count after it",
-    file: SERVING,
-    find: " && m.round > p.lease.sleptAfter",
-    replace: "",
+    file: LEASE_STEPS,
+    find: "if (m.round > p.lease.sleptAfter)",
+    replace: "if (true)",
     caughtBy: { tests },
   },
 ];

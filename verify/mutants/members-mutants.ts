@@ -2,10 +2,9 @@
 import type { Mutant } from "./mutant.js";
 
 const MEMBERSHIP = "src/paxos/terms/membership.ts";
-const CHANGING = "src/paxos/steps/changing.ts";
-const FOLLOWING = "src/paxos/steps/following.ts";
 const STEPS = "src/library/replica/members/steps.ts";
 const GOALS = "src/library/replica/members/goals.ts";
+const RECONFIGURATION_STEPS = "src/paxos/extensions/reconfiguration/steps.ts";
 
 export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
@@ -51,7 +50,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: "F5",
     what: "a read is confirmed by the former members when the new ones already vote",
-    file: "src/paxos/steps/serving.ts",
+    file: "src/paxos/extensions/reads/steps.ts",
     find: "reads.ride(p.heartbeats.round, slot, p.membership);",
     replace: "reads.ride(p.heartbeats.round, slot, p.memberships.first);",
     caughtBy: { search: "cluster", scenario: "changing-members", check: "progress" },
@@ -59,7 +58,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: "V3 synced",
     what: "a leader that was removed hands over before the new members have everything",
-    file: CHANGING,
+    file: RECONFIGURATION_STEPS,
     find: ">= from - 1);",
     replace: ">= 0);",
     caughtBy: { search: "walks", check: "settled" },
@@ -75,8 +74,8 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: "A8 read",
     what: "a damaged replica believes a leader that may be behind",
-    file: "src/paxos/steps/voiding.ts",
-    find: " && chosenUpTo >= p.damage.ownReadSlot",
+    file: "src/paxos/extensions/damage/hooks.ts",
+    find: " && statement.chosenUpTo >= damage.ownReadSlot",
     replace: "",
     caughtBy: { search: "walks", scenario: "hidden-ends", check: "voidsOnlyVoid" },
   },
@@ -115,19 +114,19 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: "V3 voted",
     what: "a replica reports slots that it has only voted for as known to be chosen",
-    file: FOLLOWING,
+    file: "src/paxos/extensions/heartbeats/steps.ts",
     find: "syncedUpTo: p.durability.durableUpTo,",
     replace:
       "syncedUpTo: Math.max(p.durability.durableUpTo, p.voted?.ballot === m.ballot ? p.voted.upTo : 0),",
     also: [
       {
-        file: FOLLOWING,
+        file: "src/paxos/steps/phase-2.ts",
         find: "const slots = [];",
         replace:
           "const slots = []; if (!p.membership.witness) p.voting = { turn: out.turn, ballot: m.ballot, upTo };",
       },
       {
-        file: "src/paxos/steps/proposing.ts",
+        file: "src/paxos/dispatch.ts",
         find: "p.durability.synced(turn);",
         replace: "if (p.voting?.turn <= turn) p.voted = p.voting; p.durability.synced(turn);",
       },
@@ -137,7 +136,7 @@ export const MEMBERS_MUTANTS: readonly Mutant[] = [
   {
     name: "V3 all",
     what: "a change never settles while one of the new voters is down",
-    file: CHANGING,
+    file: RECONFIGURATION_STEPS,
     find: "if (!canSettle(membership, synced))",
     replace:
       "if (!canSettle(membership, synced) || membership.voters.some((id) => !synced.includes(id) && id !== membership.witness))",

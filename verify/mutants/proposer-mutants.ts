@@ -1,18 +1,15 @@
 // Wrong readings of the rules of proposers: phase 1, recovery, counting (P1-P8, S7).
 import type { Mutant } from "./mutant.js";
 
-const LEADERSHIP = "src/paxos/steps/leadership.ts";
 const PHASE_ONE = "src/paxos/roles/phase-one.ts";
-const PROPOSING = "src/paxos/steps/proposing.ts";
-
-const OWN_BALLOT = `const ballot = ballotAbove(highest, p.self);
-    assert(p.acceptor.prepare(ballot), "this replica's ballot is above every promise it has made");`;
+const PHASE_1_STEPS = "src/paxos/steps/phase-1.ts";
+const PHASE_2_STEPS = "src/paxos/steps/phase-2.ts";
 
 export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "M4",
     what: "a candidate does not make its own ballot durable",
-    file: LEADERSHIP,
+    file: PHASE_1_STEPS,
     find: "out.promise = ballot;",
     replace: "",
     caughtBy: { search: "walks", check: "raised its promise and did not ask for it to be written" },
@@ -20,9 +17,10 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "M5",
     what: "ballots are counted from the start of the process, not from the highest promise",
-    file: LEADERSHIP,
-    find: OWN_BALLOT,
+    file: PHASE_1_STEPS,
+    find: "const ballot = ballotAbove(highest, p.self);",
     replace: "const ballot = ballotAbove(p.proposer.ballot, p.self);\n    p.acceptor.promised = ballot;",
+    also: [{ file: PHASE_1_STEPS, find: "assert(p.acceptor.prepare(ballot),", replace: "assert(true," }],
     caughtBy: { search: "walks", check: ["ballotUniqueness", "promiseMonotonic"] },
   },
   {
@@ -61,7 +59,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "M14",
     what: "votes of any ballot count for a slot",
-    file: PROPOSING,
+    file: PHASE_2_STEPS,
     find: "if (!p.isLeading || m.ballot !== p.proposer.ballot)",
     replace: "if (!p.isLeading)",
     caughtBy: { search: "walks", scenario: "rival-leaders", check: "watermarksTrue" },
@@ -69,7 +67,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "M15",
     what: "acknowledgements of an older ballot of the same leader count",
-    file: PROPOSING,
+    file: PHASE_2_STEPS,
     find: "if (!p.isLeading || m.ballot !== p.proposer.ballot)",
     replace: "if (!p.isLeading || m.ballot % 65536 !== p.self)",
     caughtBy: { search: "walks", scenario: "rival-leaders", check: "watermarksTrue" },
@@ -93,9 +91,9 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "M30",
     what: "the leader counts its own vote before it is on disk",
-    file: PROPOSING,
+    file: PHASE_2_STEPS,
     find: "return p.proposer.inFlight.get(slot);\n}",
-    replace: "const own = p.proposer.inFlight.get(slot);\n    count(p, own, p.self);\n    return own;\n}",
+    replace: "const own = p.proposer.inFlight.get(slot);\n    countVote(p, own, p.self);\n    return own;\n}",
     caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {
@@ -117,8 +115,8 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "F21",
     what: "a leader never proposes in a slot that someone called chosen",
-    file: PROPOSING,
-    find: "slot <= phaseOne.chosenUpTo && now < askUntil && p.election.linked.has(phaseOne.chosenBy)",
+    file: PHASE_2_STEPS,
+    find: "slot <= phaseOne.chosenUpTo && now < waitUntil && p.election.linked.has(phaseOne.chosenBy)",
     replace: "slot <= phaseOne.chosenUpTo",
     caughtBy: { tests: "test/traps/liveness.test.ts" },
   },
@@ -149,7 +147,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "F24",
     what: "a leader's watermark covers only what it has proposed itself",
-    file: LEADERSHIP,
+    file: "src/paxos/extensions/heartbeats/hooks.ts",
     find: "chosenUpTo,\n        round,",
     replace: "chosenUpTo: p.proposer.nextSlot > p.proposer.firstSlot ? chosenUpTo : 0,\n        round,",
     caughtBy: { search: "walks", check: "progress" },

@@ -90,9 +90,9 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
   {
     name: "F2 snapshot",
     what: "a leader goes on after a snapshot over a slot that it proposed",
-    file: "src/paxos/steps/installing.ts",
-    find: "if (slot > upTo)",
-    replace: "if (slot > 0)",
+    file: "src/paxos/extensions/snapshots/steps.ts",
+    find: "(slot) => slot <= upTo",
+    replace: "() => false",
     caughtBy: { search: "walks", check: "watermarksTrue" },
   },
   {

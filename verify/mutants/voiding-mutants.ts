@@ -1,21 +1,20 @@
 // Wrong readings of the rules by which free slots heal after damage (A8).
 import type { Mutant } from "./mutant.js";
 
-const VOIDING = "src/paxos/steps/voiding.ts";
-const FOLLOWING = "src/paxos/steps/following.ts";
+const DAMAGE_HOOKS = "src/paxos/extensions/damage/hooks.ts";
 
 export const VOIDING_MUTANTS: readonly Mutant[] = [
   {
     name: "A8 found",
     what: "what is hidden is called void at a ballot at which it may have been voted for",
-    file: VOIDING,
-    find: "if (m.ballot <= acceptor.foundPromise)",
-    replace: "if (m.ballot < acceptor.foundPromise)",
+    file: DAMAGE_HOOKS,
+    find: "&& ballot <= acceptor.foundPromise",
+    replace: "&& ballot < acceptor.foundPromise",
     also: [
       {
-        file: VOIDING,
-        find: "&& ballot > p.acceptor.foundPromise",
-        replace: "&& ballot >= p.acceptor.foundPromise",
+        file: DAMAGE_HOOKS,
+        find: "statement.ballot > acceptor.foundPromise",
+        replace: "statement.ballot >= acceptor.foundPromise",
       },
     ],
     caughtBy: { search: "walks", scenario: "hidden-ends", check: "voidsOnlyVoid" },
@@ -23,10 +22,12 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
   {
     name: "A8 promised",
     what: "the word of a leader is taken by one that has promised a higher ballot",
-    file: FOLLOWING,
+    file: "src/paxos/extensions/heartbeats/steps.ts",
     find: "if (m.ballot < p.acceptor.promised) {",
-    replace: "if (m.ballot < p.acceptor.promised) {\n        voidsByHeartbeat(p, m, out);",
-    also: [{ file: VOIDING, find: "assert(acceptor.promised === said.ballot,", replace: "assert(true," }],
+    replace: "if (m.ballot < p.acceptor.promised) {\n        ruleOutByHeartbeat(p, m, out);",
+    also: [
+      { file: DAMAGE_HOOKS, find: "assert(acceptor.promised === statement.ballot,", replace: "assert(true," },
+    ],
     caughtBy: { search: "walks", scenario: "hidden-ends", check: "voidsOnlyVoid" },
   },
   {
@@ -48,15 +49,15 @@ export const VOIDING_MUTANTS: readonly Mutant[] = [
   {
     name: "A8 unsaid",
     what: "what is found void is not written into the log",
-    file: VOIDING,
-    find: 'out.records.push({ kind: "void", from: said.emptyAbove + 1, ballot: said.ballot });',
+    file: DAMAGE_HOOKS,
+    find: 'out.records.push({ kind: "void", from: statement.emptyAbove + 1, ballot: statement.ballot });',
     replace: "",
     caughtBy: { search: "cluster", scenario: "unreadable-log", check: "progress" },
   },
   {
     name: "A8 for ever",
     what: "no leader takes a new ballot for a replica that asks for one",
-    file: "src/paxos/steps/renewing.ts",
+    file: "src/paxos/extensions/damage/steps.ts",
     find: "if (!isPhase1Quorum(p.membership, covering))",
     replace: "if (covering.length >= 0)",
     caughtBy: { search: "cluster", scenario: "damage-at-rest", check: "progress" },

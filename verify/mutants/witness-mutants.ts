@@ -1,19 +1,21 @@
 // Wrong readings of the rules for witnesses (W1 to W4).
 import type { Mutant } from "./mutant.js";
 
+const ELECTION_STEPS = "src/paxos/extensions/election/steps.ts";
+
 export const WITNESS_MUTANTS: readonly Mutant[] = [
   {
     name: "W1 leads",
     what: "a witness runs for leader when it hears none",
-    file: "src/paxos/steps/leadership.ts",
-    find: "isWitness(p, p.self) || ((election.isLeaving",
-    replace: "((election.isLeaving",
+    file: ELECTION_STEPS,
+    find: "if (isWitness(p, p.self))",
+    replace: "if (false)",
     caughtBy: { search: "walks", check: "witnessFollows" },
   },
   {
     name: "W1 disk",
     what: "a witness votes for values that it has not written to its disk",
-    file: "src/paxos/steps/following.ts",
+    file: "src/paxos/steps/phase-2.ts",
     find: 'out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
     replace:
       'if (p.membership.witness !== p.self) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });',
@@ -22,7 +24,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
   {
     name: "E6 stranger",
     what: "a replica never follows a candidate that it does not know as a voter",
-    file: "src/paxos/steps/leadership.ts",
+    file: ELECTION_STEPS,
     find: " || m.chosenUpTo > p.learner.chosenUpTo;",
     replace: ";",
     caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
@@ -30,7 +32,7 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
   {
     name: "V3 witness",
     what: "with a witness, a change waits for a dead member, and the removal of that member for the change",
-    file: "src/paxos/steps/changing.ts",
+    file: "src/paxos/extensions/reconfiguration/steps.ts",
     find: "if (!canSettle(membership, synced))",
     replace:
       "const n = synced.filter((id) => id !== membership.witness).length;\n" +
@@ -47,9 +49,9 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
   {
     name: "W2 never",
     what: "the leader never sends values to a witness, not even when another voter is down",
-    file: "src/paxos/steps/witnessing.ts",
-    find: "p.witness.getsValues = !isAnswered(p, membership, now) || !isAnswered(p, newest, now);",
-    replace: "p.witness.getsValues = false;",
+    file: "src/paxos/extensions/witness/steps.ts",
+    find: "!hasQuorumWithoutWitness(p, membership, now) || !hasQuorumWithoutWitness(p, newest, now);",
+    replace: "false;",
     caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {

@@ -540,7 +540,7 @@ export class MembershipReconciler {
     this.#changing.end(new Unavailable("the voters were not changed: another change came first"));
   }
 
-  /** The voters from slot `from` on have everything (`paxos/steps/changing.ts`). */
+  /** The voters from slot `from` on have everything (`paxos/extensions/reconfiguration/steps.ts`). */
   onSettled(from: Slot): void {
     this.#settledFrom = from;
   }

@@ -106,6 +106,14 @@ export class Election {
     this.candidacyAt = now + this.chance.between(this.timeout, 2 * this.timeout);
   }
 
+  /** This replica prepares `ballot`. It starts no pre-vote until it has given that ballot up. */
+  beginCandidacy(ballot: Ballot): void {
+    this.see(ballot);
+    this.canvass = null;
+    this.candidacyAt = NEVER;
+    this.catchUpUntil = 0;
+  }
+
   /** This replica has become the leader, at `ballot`. */
   lead(ballot: Ballot): void {
     this.leader = this.self;

@@ -17,7 +17,7 @@ const TARGET_DELAY = 0.1;
 /** Counted for each value in addition to its length, which limits the number of small values. */
 const OVERHEAD_BYTES = 4 << 10;
 
-interface Parcel {
+interface Inflight {
   readonly slot: Slot;
   /** For the leader's own disk: the value has arrived when this turn is synced. */
   readonly turn: number;
@@ -31,10 +31,10 @@ interface Parcel {
   readonly isCopy: boolean;
 }
 
-export class Flow {
+export class Progress {
   allowance: Allowance;
   /** In the order in which they were sent. */
-  parcels: Parcel[] = [];
+  parcels: Inflight[] = [];
   bytes = 0;
   /** How long the parcel that arrived last took, in milliseconds. */
   lately = 0;
@@ -128,15 +128,15 @@ export class Flow {
     return first === undefined ? 0 : now - first.sentAt;
   }
 
-  copy(): Flow {
-    const copy = Object.assign(Object.create(Flow.prototype) as Flow, this);
+  copy(): Progress {
+    const copy = Object.assign(Object.create(Progress.prototype) as Progress, this);
     copy.allowance = this.allowance.copy();
     copy.parcels = [...this.parcels];
     return copy;
   }
 }
 
-function arrive(flow: Flow, hasArrived: (parcel: Parcel) => boolean, now: number): void {
+function arrive(flow: Progress, hasArrived: (parcel: Inflight) => boolean, now: number): void {
   let kept = 0;
   for (const parcel of flow.parcels) {
     if (!hasArrived(parcel)) {
@@ -152,7 +152,7 @@ function arrive(flow: Flow, hasArrived: (parcel: Parcel) => boolean, now: number
   flow.parcels.length = kept;
 }
 
-function lose(flow: Flow, isLost: (parcel: Parcel) => boolean): void {
+function lose(flow: Progress, isLost: (parcel: Inflight) => boolean): void {
   for (const parcel of flow.parcels) if (isLost(parcel)) flow.lostUpTo = Math.max(flow.lostUpTo, parcel.slot);
   flow.parcels = flow.parcels.filter((parcel) => !isLost(parcel));
   flow.bytes = flow.parcels.reduce((sum, { bytes }) => sum + bytes, 0);
@@ -160,22 +160,22 @@ function lose(flow: Flow, isLost: (parcel: Parcel) => boolean): void {
 }
 
 /** The flows to all voters at one ballot. */
-export class Flows {
+export class ProgressTracker {
   readonly self: ReplicaId;
   readonly electionMs: number;
   /** The other voters, as they were last given. */
   reached: readonly ReplicaId[];
   /** To the leader's own disk. */
-  own: Flow;
+  own: Progress;
   /** To the disks of the other voters. */
-  others = new Map<ReplicaId, Flow>();
+  others = new Map<ReplicaId, Progress>();
 
   constructor(others: readonly ReplicaId[], self: ReplicaId, electionMs: number) {
     this.self = self;
     this.electionMs = electionMs;
-    this.own = new Flow(electionMs);
+    this.own = new Progress(electionMs);
     this.reached = others;
-    for (const voter of others) this.others.set(voter, new Flow(electionMs));
+    for (const voter of others) this.others.set(voter, new Progress(electionMs));
   }
 
   /** Call this when the other voters may have changed. A new one gets all proposals in flight. */
@@ -185,13 +185,13 @@ export class Flows {
     for (const voter of this.others.keys()) if (!others.includes(voter)) this.others.delete(voter);
     for (const voter of others) {
       if (this.others.has(voter)) continue;
-      const flow = new Flow(this.electionMs);
+      const flow = new Progress(this.electionMs);
       flow.isBehind = true;
       this.others.set(voter, flow);
     }
   }
 
-  to(voter: ReplicaId): Flow {
+  to(voter: ReplicaId): Progress {
     return this.others.get(voter)!;
   }
 
@@ -214,8 +214,8 @@ export class Flows {
     return makesPhase2Quorum(membership, ready);
   }
 
-  copy(): Flows {
-    const copy = Object.assign(Object.create(Flows.prototype) as Flows, this);
+  copy(): ProgressTracker {
+    const copy = Object.assign(Object.create(ProgressTracker.prototype) as ProgressTracker, this);
     copy.own = this.own.copy();
     copy.others = new Map();
     for (const [voter, flow] of this.others) copy.others.set(voter, flow.copy());

@@ -1,17 +1,17 @@
-// Finds the slots that a leader cannot recover because records are damaged: nobody who has promised can say what may be
-// chosen there (P3, A4). They are reported and never filled. If every voter has answered for such a slot, its value is
-// lost for good. If this affects all unused slots, nobody can become the leader, and the candidates report it.
+// Reports the slots that a leader cannot recover. If the records of a slot are damaged, no promise can say what may be
+// chosen there, so the leader must not fill it (A4, P3). If every voter has answered for such a slot, its value is lost
+// for good. If too many logs have lost their tails, nobody can become the leader, and the candidates report that.
+import type { PhaseOne } from "../../roles/phase-one.js";
+import type { PaxosState } from "../../state.js";
+import { LAST_SLOT, type ReplicaId, type Slot } from "../../terms/ballot.js";
+import { type LostSlots, NONE_LOST } from "../../terms/lost-slots.js";
+import { isPhase1Quorum } from "../../terms/membership.js";
+import type { Outbox } from "../../terms/outbox.js";
 
-import type { PhaseOne } from "../roles/phase-one.js";
-import type { PaxosState } from "../state.js";
-import { LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
-import { type LostSlots, NONE_LOST } from "../terms/lost-slots.js";
-import { isPhase1Quorum } from "../terms/membership.js";
-import type { Outbox } from "../terms/outbox.js";
-
-export function watchLost(p: PaxosState, now: number, out: Outbox): void {
+/** Tells the program whenever the lost slots change, or the voters that could still help. */
+export function report(p: PaxosState, now: number, out: Outbox): void {
   const before = p.damage.reportedLost;
-  const found = p.isLeading ? lostSlots(p, now) : lostEnds(p, now);
+  const found = p.isLeading ? lostSlots(p, now) : lostTails(p, now);
   // Nearly always there is no loss, before or now.
   if (found === before) return;
   const isAsBefore = isSame(found.slots, before.slots) && isSame(found.unheard, before.unheard);
@@ -20,19 +20,19 @@ export function watchLost(p: PaxosState, now: number, out: Outbox): void {
   out.notices.push({ kind: "lost", ...found });
 }
 
-/** For a replica that does not lead: whatever it reported as a leader or candidate stands until it hears a leader. */
-function lostEnds(p: PaxosState, now: number): LostSlots {
+/** At a replica that does not lead. What it has reported as a leader or candidate stands until it hears a leader. */
+function lostTails(p: PaxosState, now: number): LostSlots {
   const { proposer } = p;
-  const told = p.election.hearsLeader(now) ? NONE_LOST : p.damage.reportedLost;
+  const standing = p.election.hearsLeader(now) ? NONE_LOST : p.damage.reportedLost;
   // Some promises may still be on their way.
-  if (proposer.phase !== "preparing" || now < proposer.startedAt + p.electionMs / 2) return told;
+  if (proposer.phase !== "preparing" || now < proposer.startedAt + p.electionMs / 2) return standing;
   const { phaseOne } = proposer;
   const { voters } = p.membership;
-  const spoken = voters.filter((voter) => phaseOne.hasSpoken(voter, LAST_SLOT));
+  const answered = voters.filter((voter) => phaseOne.hasSpoken(voter, LAST_SLOT));
   // If a quorum had covered the last slot, this replica would be the leader.
-  if (!isPhase1Quorum(p.membership, spoken)) return told;
-  const unheard = voters.filter((voter) => !spoken.includes(voter));
-  const covering = spoken.filter((voter) => phaseOne.hasCovered(voter, LAST_SLOT));
+  if (!isPhase1Quorum(p.membership, answered)) return standing;
+  const unheard = voters.filter((voter) => !answered.includes(voter));
+  const covering = answered.filter((voter) => phaseOne.hasCovered(voter, LAST_SLOT));
   const canHelp = isPhase1Quorum(p.membership, [...covering, ...unheard]);
   return { slots: [], from: firstUncovered(p, phaseOne), unheard: canHelp ? unheard : [] };
 }
@@ -43,6 +43,7 @@ function firstUncovered(p: PaxosState, phaseOne: PhaseOne): Slot {
   return slot;
 }
 
+/** At the leader: the slots that too few promises cover, where at least one promise reports damage. */
 function lostSlots(p: PaxosState, now: number): LostSlots {
   const { learner, proposer, memberships } = p;
   const { phaseOne } = proposer;
@@ -55,7 +56,7 @@ function lostSlots(p: PaxosState, now: number): LostSlots {
     if (!memberships.mayPropose(slot, learner.chosenUpTo)) break;
     const membership = memberships.of(slot, learner.chosenUpTo);
     if (learner.isChosen(slot) || proposer.inFlight.has(slot)) continue;
-    // Without damage nothing is lost: promises are missing, or a value is on its way.
+    // A slot without damage is not lost: promises are missing for it, or its value is on its way.
     if (!phaseOne.isFaultyAt(slot) || phaseOne.isCovered(slot, membership)) continue;
     slots.push(slot);
     for (const voter of membership.voters) if (!phaseOne.hasSpoken(voter, slot)) unheard.add(voter);

@@ -1,0 +1,133 @@
+// Phase 1 of Multi-Paxos: becoming the leader. A candidate takes a new ballot, and asks the acceptors to promise that
+// they will reject all lower ballots. Each promise also reports the acceptor's votes. Once a quorum has promised, the
+// candidate knows every value that may already be chosen, and leads. One `prepare` covers all slots from some slot on,
+// so phase 1 runs once for a ballot, and not once for each command (S8). Source: "Paxos Made Simple", section 3.
+import { assert } from "../../base/assert.js";
+import * as flowControl from "../extensions/flow-control/hooks.js";
+import * as heartbeats from "../extensions/heartbeats/hooks.js";
+import * as leases from "../extensions/leases/hooks.js";
+import * as stalls from "../extensions/stalls/hooks.js";
+import type { PaxosState } from "../state.js";
+import {
+  type Ballot,
+  ballotAbove,
+  LAST_SLOT,
+  NO_BALLOT,
+  type ReplicaId,
+  replicaOf,
+  type Slot,
+} from "../terms/ballot.js";
+import type { PrepareMessage, PromiseMessage, RejectMessage } from "../terms/message.js";
+import type { Outbox } from "../terms/outbox.js";
+import { saveHigherPromise, stepDown } from "./step-down.js";
+
+/**
+ * Phase 1a, at the candidate: takes a ballot above every ballot that it has seen, and prepares it for all slots that it
+ * does not know to be chosen (P2). `released` serves only leases: it names a ballot whose lease is over (R5).
+ */
+export function startPrepare(p: PaxosState, now: number, out: Outbox, released: Ballot = NO_BALLOT): void {
+  if (p.proposer.phase !== "idle") stepDown(p, now, "later");
+  const highest = Math.max(p.election.highestSeen, p.acceptor.promised, p.proposer.ballot);
+  const ballot = ballotAbove(highest, p.self);
+  // The candidate is an acceptor too, and promises its own ballot first. `prepare` waits until that promise is on disk,
+  // so the candidate cannot take the same ballot again after a crash, and propose other values with it (P1).
+  assert(p.acceptor.prepare(ballot), "this replica's ballot is above every promise it has made");
+  out.promise = ballot;
+  p.election.beginCandidacy(ballot);
+  p.proposer.prepare(ballot, p.learner.chosenUpTo + 1, out.turn, now);
+  p.proposer.released = released;
+  sendPrepare(p, p.others, now, out);
+}
+
+export function sendPrepare(p: PaxosState, to: readonly ReplicaId[], now: number, out: Outbox): void {
+  const { ballot, firstSlot, released } = p.proposer;
+  p.proposer.preparedAt = now;
+  const prepare: PrepareMessage = { kind: "prepare", ballot, fromSlot: firstSlot };
+  if (to.length > 0) out.sendAfterSync(to, released === NO_BALLOT ? prepare : { ...prepare, released });
+}
+
+/** Phase 1b, at an acceptor: promises the ballot and reports its votes, unless it has promised a higher one (A1). */
+export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now: number, out: Outbox): void {
+  if (replicaOf(m.ballot) !== from) return;
+  p.election.see(m.ballot);
+  // Ignoring a prepare is always safe. An acceptor does so while another leader holds its lease; the candidate retries
+  // (R3).
+  if (!leases.admitPrepare(p, m, now)) return;
+  const before = p.acceptor.promised;
+  if (!p.acceptor.prepare(m.ballot)) {
+    out.send([from], { kind: "reject", ballot: m.ballot, promised: p.acceptor.promised });
+    return;
+  }
+  if (p.acceptor.promised !== before) {
+    saveHigherPromise(p, now, out);
+    p.election.support(now);
+  }
+  // If the answer to an earlier copy of this prepare is still on a slow link, a second answer would only delay it (P7).
+  if (stalls.promiseInFlightTo(p, now) === from) return;
+  const parts = promiseOf(p, m.ballot, m.fromSlot);
+  stalls.notePromise(p, parts, now);
+  // The candidate will rely on this promise, so it must survive a crash before it is sent (S13).
+  for (const part of parts) out.sendAfterSync([from], part);
+}
+
+/** This replica's promise for `ballot`, with its votes from `fromSlot` on. It has several parts if it is long (S9). */
+function promiseOf(p: PaxosState, ballot: Ballot, fromSlot: Slot): PromiseMessage[] {
+  const { chosenUpTo, compactedUpTo, above } = p.learner;
+  return p.acceptor.promiseParts(ballot, fromSlot, chosenUpTo, compactedUpTo, above, p.sizes);
+}
+
+/** At the candidate: collects a promise. One that arrives when this replica already leads still counts (P3). */
+export function onPromise(p: PaxosState, from: ReplicaId, m: PromiseMessage, now: number, out: Outbox): void {
+  if (p.proposer.phase === "idle" || m.ballot !== p.proposer.ballot) return;
+  p.proposer.phaseOne.add(from, m);
+  // A promise leaves out the slots that its sender knows to be chosen. This replica fetches their values (L4).
+  p.catchUp.hear(from, m.chosenUpTo, p.learner.chosenUpTo, now);
+  leadIfPromised(p, now, out);
+}
+
+/** Everything up to `turn` is on disk. The candidate's own promise counts from then on, like any other (P1). */
+export function countOwnPromise(p: PaxosState, turn: number, now: number, out: Outbox): void {
+  const { phase, promiseTurn, ballot, firstSlot, phaseOne } = p.proposer;
+  if (phase !== "preparing" || promiseTurn > turn || p.acceptor.promised !== ballot) return;
+  for (const part of promiseOf(p, ballot, firstSlot)) phaseOne.add(p.self, part);
+  leadIfPromised(p, now, out);
+}
+
+/**
+ * The candidate becomes the leader once the promises of a quorum reach to the end of the log, which `LAST_SLOT` stands
+ * for. It proposes at the end of this turn, in `proposeWaiting`.
+ */
+function leadIfPromised(p: PaxosState, now: number, out: Outbox): void {
+  const { proposer } = p;
+  if (proposer.phase !== "preparing" || p.acceptor.promised !== proposer.ballot) return;
+  if (!proposer.phaseOne.isCovered(LAST_SLOT, p.membership)) return;
+  proposer.phase = "leading";
+  proposer.startedAt = now;
+  p.election.lead(proposer.ballot);
+  flowControl.start(p);
+  heartbeats.start(p, now, out);
+}
+
+/** An acceptor has promised a higher ballot, so this ballot may never get a quorum again, and is given up (P6, S11). */
+export function onReject(p: PaxosState, m: RejectMessage, now: number): void {
+  p.election.see(m.promised);
+  if (p.proposer.phase === "idle" || m.ballot !== p.proposer.ballot || m.promised <= m.ballot) return;
+  // A leader may have been rejected for a candidate that has failed since, so it runs again soon. A candidate waits
+  // longer, or two candidates would keep outbidding each other.
+  stepDown(p, now, p.proposer.phase === "leading" ? "soon" : "later");
+}
+
+/** The leader lacks promises for `slot`, perhaps because a message was lost. It asks again from time to time (P3). */
+export function prepareAgain(p: PaxosState, slot: Slot, now: number, out: Outbox): void {
+  if (now - p.proposer.preparedAt >= 4 * p.heartbeatMs) prepareMissing(p, slot, now, out);
+}
+
+/** Sends `prepare` to the connected voters whose promises do not cover `slot`. Returns whether there were any. */
+export function prepareMissing(p: PaxosState, slot: Slot, now: number, out: Outbox): boolean {
+  const { proposer, election } = p;
+  const missing = p.others.filter(
+    (peer) => election.linked.has(peer) && !proposer.phaseOne.hasCovered(peer, slot),
+  );
+  if (missing.length > 0) sendPrepare(p, missing, now, out);
+  return missing.length > 0;
+}

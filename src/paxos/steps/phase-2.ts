@@ -1,0 +1,201 @@
+// Phase 2 of Multi-Paxos: getting values chosen. The leader proposes a value in a slot, the acceptors vote for it, and
+// the value is chosen once a quorum has voted at the leader's ballot. A new leader first recovers the slots that
+// earlier leaders have left open. After that, a command costs only this one round trip (S10). Source: "Paxos Made
+// Simple", section 3.
+import * as flowControl from "../extensions/flow-control/hooks.js";
+import * as heartbeats from "../extensions/heartbeats/hooks.js";
+import * as leases from "../extensions/leases/hooks.js";
+import * as reconfiguration from "../extensions/reconfiguration/hooks.js";
+import type { Caller, Proposal } from "../roles/proposer.js";
+import type { PaxosState } from "../state.js";
+import { type ReplicaId, replicaOf, type Slot } from "../terms/ballot.js";
+import type { AcceptedMessage, AcceptMessage } from "../terms/message.js";
+import type { Outbox } from "../terms/outbox.js";
+import type { Value } from "../terms/value.js";
+import { advance, markChosen, onCommitIndex } from "./learn.js";
+import { prepareAgain } from "./phase-1.js";
+import { saveHigherPromise } from "./step-down.js";
+
+/** Phase 2a, at the leader, at the end of every turn: proposes all that may be proposed now, and sends it. */
+export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
+  if (!p.isLeading) return;
+  const proposals: Proposal[] = [];
+  recover(p, proposals, now, out);
+  proposeNew(p, proposals, now, out);
+  if (proposals.length === 0) return;
+  heartbeats.noteCommitIndexSent(p);
+  // Usually all voters get all proposals. A slow voter gets only the first ones now, and the rest later (P7).
+  for (const { to, count } of flowControl.takeRecipients(p, proposals.length)) {
+    sendAccepts(p, to, proposals.slice(0, count), out);
+  }
+}
+
+/**
+ * Completes the slots that earlier leaders have left open, up to the last slot that any promise reports (P3).
+ *
+ * If the promises report votes for a slot, the vote with the highest ballot may have been chosen, so the leader must
+ * propose that value again. If a quorum reports no vote, nothing is chosen there, because any two quorums share an
+ * acceptor. The slot is a gap. Later slots cannot be executed before it, so the leader fills it with a no-op (S7).
+ */
+function recover(p: PaxosState, proposals: Proposal[], now: number, out: Outbox): void {
+  const { learner, proposer, memberships } = p;
+  const { chosenUpTo } = learner;
+  let firstUncovered: Slot = 0;
+  for (let slot = chosenUpTo + 1; slot <= proposer.phaseOne.recoverUpTo; slot += 1) {
+    // The voters of a slot are known only within alpha slots of `chosenUpTo`. A later turn goes on from here (P5).
+    if (!memberships.mayPropose(slot, chosenUpTo)) break;
+    if (proposer.inFlight.has(slot) || learner.isChosen(slot) || awaitsChosenValue(p, slot, now)) continue;
+    // This is the value of the highest vote, or a no-op for a gap; undefined if too few promises cover the slot.
+    const value = proposer.recovered(slot, memberships, chosenUpTo);
+    if (value === undefined) {
+      if (firstUncovered === 0) firstUncovered = slot;
+      continue;
+    }
+    if (!flowControl.hasRoom(p, slot, value.length)) break;
+    proposals.push(propose(p, slot, value, [], now, out));
+  }
+  if (firstUncovered !== 0) prepareAgain(p, firstUncovered, now, out);
+}
+
+/**
+ * Whether a promise has said that `slot` is chosen, and the leader still expects to fetch its value (L4). It waits for
+ * an election timeout at most, because the only replica that knows the value may have died (F21).
+ */
+function awaitsChosenValue(p: PaxosState, slot: Slot, now: number): boolean {
+  const { phaseOne, startedAt } = p.proposer;
+  const waitUntil = startedAt + p.electionMs;
+  return slot <= phaseOne.chosenUpTo && now < waitUntil && p.election.linked.has(phaseOne.chosenBy);
+}
+
+/** No promise reports a vote above the recovered slots, so the leader may propose any value there, at once (P4). */
+function proposeNew(p: PaxosState, proposals: Proposal[], now: number, out: Outbox): void {
+  const { proposer } = p;
+  while (proposer.isWaiting || reconfiguration.isUnderWay(p)) {
+    const slot = freeSlot(p);
+    if (slot === 0) return;
+    const special = reconfiguration.takeValue(p, slot);
+    if (special !== null) {
+      proposals.push(propose(p, slot, special, [], now, out));
+    } else if (proposer.isWaiting) {
+      const { value, callers } = proposer.takeBatch(p.self, p.sizes);
+      proposals.push(propose(p, slot, value, callers, now, out));
+    } else {
+      return;
+    }
+  }
+}
+
+/** The slot for the next new value; 0 if the leader may not propose one yet (P4, P5). */
+function freeSlot(p: PaxosState): Slot {
+  const { learner, proposer, memberships } = p;
+  let slot = proposer.freeFrom(learner.chosenUpTo);
+  // A higher ballot may have got a value chosen here. If this leader proposed another value, and then announced the
+  // slot as chosen, its followers would take its own value for the chosen one (L2).
+  while (learner.isChosen(slot)) slot += 1;
+  if (!memberships.mayPropose(slot, learner.chosenUpTo)) return 0;
+  if (!flowControl.hasRoom(p, slot, proposer.nextBytes)) return 0;
+  return proposer.mayProposeNew(slot, memberships, learner.chosenUpTo) ? slot : 0;
+}
+
+/** Opens a proposal. The leader is an acceptor too, so it votes, and writes its vote while `accept` travels (P8). */
+function propose(
+  p: PaxosState,
+  slot: Slot,
+  value: Value,
+  callers: readonly Caller[],
+  now: number,
+  out: Outbox,
+): Proposal {
+  const { ballot } = p.proposer;
+  p.proposer.propose(slot, value, callers, out.turn, now);
+  flowControl.noteProposal(p, slot, value, out.turn, now);
+  p.acceptor.vote(slot, ballot, value);
+  out.records.push({ kind: "accepted", slot, ballot, value });
+  return p.proposer.inFlight.get(slot)!;
+}
+
+/** Sends proposals, with one `accept` for neighbouring slots. Each message also carries the commit index (L2). */
+export function sendAccepts(
+  p: PaxosState,
+  to: readonly ReplicaId[],
+  proposals: readonly Proposal[],
+  out: Outbox,
+): void {
+  let values: Value[] = [];
+  let firstSlot = 0;
+  let bytes = 0;
+  const flush = (): void => {
+    if (values.length === 0) return;
+    const { ballot } = p.proposer;
+    out.send(to, { kind: "accept", ballot, firstSlot, values, chosenUpTo: p.learner.chosenUpTo });
+    values = [];
+    bytes = 0;
+  };
+  for (const { slot, value } of proposals) {
+    if (slot !== firstSlot + values.length || bytes + value.length > p.sizes.acceptBytes) flush();
+    if (values.length === 0) firstSlot = slot;
+    values.push(value);
+    bytes += value.length;
+  }
+  flush();
+}
+
+/** Phase 2b, at an acceptor: votes for the values, unless it has promised a higher ballot (A2). */
+export function onAccept(p: PaxosState, from: ReplicaId, m: AcceptMessage, now: number, out: Outbox): void {
+  if (replicaOf(m.ballot) !== from) return;
+  if (leases.isBarred(p, m.ballot, now)) return;
+  const before = p.acceptor.promised;
+  if (!p.acceptor.admits(m.ballot)) {
+    out.send([from], { kind: "reject", ballot: m.ballot, promised: p.acceptor.promised });
+    return;
+  }
+  // An acceptor that has missed the prepare promises the ballot now, by accepting it (A3).
+  if (p.acceptor.promised !== before) saveHigherPromise(p, now, out);
+  p.election.hear(from, m.ballot);
+  const lastSlot = m.firstSlot + m.values.length - 1;
+  for (let slot = m.firstSlot; slot <= lastSlot; slot += 1) {
+    // A chosen value never changes, so such a slot is acknowledged without a new vote (F1).
+    if (p.learner.isChosen(slot)) continue;
+    const value = m.values[slot - m.firstSlot]!;
+    const isNew = p.acceptor.vote(slot, m.ballot, value);
+    if (isNew) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });
+  }
+  onCommitIndex(p, from, m, now, out);
+  // The answer acknowledges all slots up to `upTo`. If an earlier accept is missing, it lists the votes after that gap.
+  const upTo = p.contiguousAt(m.ballot);
+  const slots: Slot[] = [];
+  for (let slot = Math.max(upTo + 1, m.firstSlot); slot <= lastSlot; slot += 1) slots.push(slot);
+  // The leader will count these votes, so they must survive a crash before the answer is sent (S13).
+  out.sendAfterSync([from], { kind: "accepted", ballot: m.ballot, upTo, slots });
+}
+
+/** At the leader: counts an acceptor's votes. Votes at another ballot may be for other values, and are ignored (L1). */
+export function onAccepted(
+  p: PaxosState,
+  from: ReplicaId,
+  m: AcceptedMessage,
+  now: number,
+  out: Outbox,
+): void {
+  if (!p.isLeading || m.ballot !== p.proposer.ballot) return;
+  flowControl.noteAccepted(p, from, m, now);
+  for (const proposal of p.proposer.inFlight.values()) {
+    if (proposal.slot <= m.upTo || m.slots.includes(proposal.slot)) countVote(p, proposal, from);
+  }
+  advance(p, out);
+}
+
+/** Everything up to `turn` is on disk. The leader's own votes count from then on, like any others (P8). */
+export function countOwnVotes(p: PaxosState, turn: number, now: number, out: Outbox): void {
+  if (!p.isLeading) return;
+  flowControl.noteSynced(p, turn, now);
+  for (const proposal of p.proposer.inFlight.values()) {
+    if (proposal.turn <= turn) countVote(p, proposal, p.self);
+  }
+  advance(p, out);
+}
+
+function countVote(p: PaxosState, proposal: Proposal, voter: ReplicaId): void {
+  const hasQuorum = p.proposer.count(proposal, voter, p.memberships, p.learner.chosenUpTo);
+  if (hasQuorum) markChosen(p, proposal.slot, proposal.value);
+}
