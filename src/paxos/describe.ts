@@ -132,8 +132,8 @@ export function digestState(p: PaxosState): number {
   digest = mixNumber(mixNumber(digest, p.forwarding.pending.size), p.reads.nextId);
   digest = mixNumber(digest, p.digests.isFenced ? 1 : 0);
   digest = mixNumber(digest, p.memberships.newest.from);
-  for (const { replica, slot, digest: voice } of p.digests.newest(p.membership.voters)) {
-    digest = mixNumber(mixNumber(mixNumber(digest, replica), slot), voice);
+  for (const { replica, slot, digest: stateDigest } of p.digests.newest(p.membership.voters)) {
+    digest = mixNumber(mixNumber(mixNumber(digest, replica), slot), stateDigest);
   }
   return digest;
 }

@@ -25,7 +25,7 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     name: "M7",
     what: "a promise leaves out the slots that are faulty",
     file: "src/paxos/roles/acceptor.ts",
-    find: "if (range.to < Math.max(from, first) || range.from > to)",
+    find: "if (range.to < from || range.from > to)",
     replace: "if (range.from > 0)",
     caughtBy: { search: "walks", check: ["voidsOnlyVoid", "persistBeforeSend"] },
   },

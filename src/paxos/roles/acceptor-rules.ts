@@ -1,11 +1,11 @@
 // The three decisions that make Paxos safe, as pure functions: when an acceptor may promise, when it may accept, and
-// which value a proposer must take over from the promises. Single-decree and Multi-Paxos share them. Source: Lamport,
-// "Paxos Made Simple", section 2.2 (P1a, P2c, and the two phases).
+// which value a proposer must take over from the promises. A ballot is what the paper calls a proposal number, and a
+// vote is an accepted proposal. Source: Lamport, "Paxos Made Simple", section 2.2.
 import type { Ballot } from "../terms/ballot.js";
 import { NO_BALLOT } from "../terms/ballot.js";
 import type { Value } from "../terms/value.js";
 
-/** A vote, as reported in a promise. */
+/** A value that an acceptor has accepted, and the ballot at which it did so. */
 export interface Vote {
   readonly ballot: Ballot;
   readonly value: Value;
@@ -20,16 +20,14 @@ export function mayPromise(promised: Ballot, ballot: Ballot): "promise" | "again
   return ballot === promised && ballot !== NO_BALLOT ? "again" : "reject";
 }
 
-/**
- * Whether an acceptor that has promised `promised` may accept at `ballot`. Accepting also promises `ballot` (A2, A3).
- */
+/** An acceptor that has promised `promised` may accept at any ballot that is not lower (A2). */
 export function mayAccept(promised: Ballot, ballot: Ballot): boolean {
   return ballot !== NO_BALLOT && ballot >= promised;
 }
 
 /**
- * Of all votes reported for one slot, the one with the highest ballot; null if there are none. Its value may already be
- * chosen, so the proposer must propose it again (P2c).
+ * Of all votes reported for one slot, the vote with the highest ballot; null if there are none. Its value may already
+ * be chosen, so the proposer must propose it again (P3).
  */
 export function highestVote<V extends Vote>(reports: Iterable<V>): V | null {
   let highest: V | null = null;

@@ -1,6 +1,6 @@
-// The acceptor. It keeps one promise for all slots, and its latest vote in each slot that is not yet known to be
-// chosen. It never lowers its promise and never hides a vote (A1-A4). Source: Lamport, "Paxos Made Simple", section
-// 2.2.
+// The acceptor. It keeps one promise for all slots, and its latest vote in each slot that is not known to be chosen.
+// Paxos is safe because an acceptor never lowers its promise and never hides a vote (A1 to A4). Source: Lamport, "Paxos
+// Made Simple", section 2.2.
 
 import { type Ballot, LAST_SLOT, type Slot } from "../terms/ballot.js";
 import type { Accepted, Faulty, PromiseMessage } from "../terms/message.js";
@@ -9,16 +9,17 @@ import type { Value } from "../terms/value.js";
 import { mayAccept, mayPromise } from "./acceptor-rules.js";
 
 export class Acceptor {
-  /** Every `prepare` and `accept` with a lower ballot is rejected. Never decreases, not even across restarts. */
+  /** Every `prepare` and `accept` with a lower ballot is rejected. It never decreases, not even across restarts. */
   promised: Ballot;
-  /** The promise found at startup. Votes hidden by a damaged record cannot have a higher ballot than this (A3, A6). */
-  readonly foundPromise: Ballot;
-  /** Votes in slots above `chosenUpTo`. Below that the outcome is known, so they are dropped. */
+  /** The latest vote in each slot above `chosenUpTo`. No vote has a higher ballot than `promised`. */
   votes = new Map<Slot, Accepted>();
-  /**
-   * Slots whose records are unreadable, so we cannot say whether this replica voted there (A4). Disjoint, ascending.
-   */
+
+  // For damaged logs (extensions/damage). On a sound disk, `faulty` is empty.
+
+  /** Ranges of slots whose records are unreadable, so that a vote there may be lost (A4). Disjoint and ascending. */
   faulty: Faulty[];
+  /** The promise found at startup. No lost vote has a higher ballot, because a vote is also a promise (A3, A6). */
+  readonly foundPromise: Ballot;
 
   constructor(
     promised: Ballot,
@@ -32,14 +33,17 @@ export class Acceptor {
     this.faulty = [...faulty];
   }
 
-  /** A1. Returns true if the answer is a promise. If `promised` has changed, the caller makes it durable first. */
+  /** Promises `ballot` if it may, and returns whether it did. The caller saves a new promise before it answers (A1). */
   prepare(ballot: Ballot): boolean {
     const verdict = mayPromise(this.promised, ballot);
     if (verdict === "promise") this.promised = ballot;
     return verdict !== "reject";
   }
 
-  /** A2 and A3: whether this replica accepts values at `ballot`. Accepting is also a promise. */
+  /**
+   * Returns whether this acceptor may vote at `ballot`. If so, it also promises `ballot`. Otherwise a late `accept` at
+   * a lower ballot could replace its vote (A2, A3).
+   */
   admits(ballot: Ballot): boolean {
     if (!mayAccept(this.promised, ballot)) return false;
     this.promised = ballot;
@@ -55,13 +59,13 @@ export class Acceptor {
     return true;
   }
 
-  /** Forgets the vote in `slot`, which is known to be chosen and included in `chosenUpTo`. */
+  /** Forgets the vote in `slot`, because `chosenUpTo` has reached that slot. */
   settle(slot: Slot): void {
     this.votes.delete(slot);
     if (this.faulty.length > 0) this.heal(slot);
   }
 
-  /** Forgets all slots up to `upTo`, which are known to be chosen. */
+  /** Forgets all slots up to `upTo`, because `chosenUpTo` has jumped there with a snapshot. */
   settleUpTo(upTo: Slot): void {
     for (const slot of this.votes.keys()) if (slot <= upTo) this.votes.delete(slot);
     const left: Faulty[] = [];
@@ -71,7 +75,61 @@ export class Acceptor {
     this.faulty = left;
   }
 
-  /** A faulty slot is repaired by its chosen value or by a new vote (A4). */
+  /**
+   * The promise for `ballot`, with this acceptor's votes from `fromSlot` on. It leaves out the slots up to
+   * `chosenUpTo`, and says instead that they are chosen, which keeps it short (S9). `above` has the values known to be
+   * chosen in later slots.
+   *
+   * A long promise is split into parts. Each part names its range of slots, and the last range ends at `LAST_SLOT`. So
+   * the candidate can tell a slot without a vote from a slot in a part that it has not received (F8).
+   */
+  promiseParts(
+    ballot: Ballot,
+    fromSlot: Slot,
+    chosenUpTo: Slot,
+    compactedUpTo: Slot,
+    above: ReadonlyMap<Slot, Value> = new Map(),
+    sizes = CORE_SIZES,
+  ): PromiseMessage[] {
+    const first = Math.max(fromSlot, chosenUpTo + 1);
+    const parts: PromiseMessage[] = [];
+    let from = fromSlot;
+    let accepted: Accepted[] = [];
+    let bytes = 0;
+    const endPart = (to: Slot): void => {
+      const faulty = rangesWithin(this.faulty, Math.max(from, first), to);
+      parts.push({ kind: "promise", ballot, from, to, accepted, faulty, chosenUpTo, compactedUpTo });
+      from = to + 1;
+      accepted = [];
+      bytes = 0;
+    };
+    for (const vote of votesToReport(this, ballot, first, above)) {
+      if (bytes > 0 && bytes + vote.value.length > sizes.promiseBytes) endPart(vote.slot - 1);
+      accepted.push(vote);
+      bytes += vote.value.length;
+    }
+    endPart(LAST_SLOT);
+    return parts;
+  }
+
+  copy(): Acceptor {
+    return new Acceptor(this.promised, [...this.votes.values()], this.faulty, this.foundPromise);
+  }
+
+  // The rest of this file is for damaged logs (extensions/damage). It stands here because safety depends on it: a
+  // promise must never report a lost vote as no vote (A4).
+
+  isFaulty(slot: Slot): boolean {
+    for (const range of this.faulty) if (slot >= range.from && slot <= range.to) return true;
+    return false;
+  }
+
+  /** Whether the log has lost its tail. Then any unused slot may have had a vote, and no promise covers those slots. */
+  get isFreeFaulty(): boolean {
+    return this.isFaulty(LAST_SLOT);
+  }
+
+  /** Repairs a faulty slot. The caller has its chosen value or a new vote, and either replaces the lost vote (A4). */
   heal(slot: Slot): void {
     for (let i = 0; i < this.faulty.length; i += 1) {
       const range = this.faulty[i]!;
@@ -84,12 +142,7 @@ export class Acceptor {
     }
   }
 
-  /** True if damage may hide votes even in unused slots. Then no promise of this replica covers those slots. */
-  get isFreeFaulty(): boolean {
-    return this.isFaulty(LAST_SLOT);
-  }
-
-  /** A8: votes that damage may hide in slots above `above` no longer matter. */
+  /** A leader has ruled out that lost votes in the slots above `above` matter, so those slots are sound again (A8). */
   voidAbove(above: Slot): void {
     const left: Faulty[] = [];
     for (const { from, to, ballot } of this.faulty) {
@@ -97,62 +150,30 @@ export class Acceptor {
     }
     this.faulty = left;
   }
+}
 
-  /**
-   * The promise for `ballot`, split into parts of limited size. Each part names the slots it covers, so a proposer may
-   * combine parts from different transmissions (F8). Slots up to `chosenUpTo` are left out (S9). `above` holds the
-   * values known to be chosen above the first gap.
-   */
-  promiseParts(
-    ballot: Ballot,
-    fromSlot: Slot,
-    chosenUpTo: Slot,
-    compactedUpTo: Slot,
-    above: ReadonlyMap<Slot, Value> = new Map(),
-    sizes = CORE_SIZES,
-  ): PromiseMessage[] {
-    const first = Math.max(fromSlot, chosenUpTo + 1);
-    const votes = [...this.votes.values()].filter((vote) => !this.isFaulty(vote.slot));
-    // We may know that a slot is chosen and no longer have our vote: damage hid it, and then a learned value repaired
-    // the slot, or the log listed it as chosen after a gap. Leaving the slot out would claim that we never accepted
-    // anything there (A4). Reporting the chosen value at this ballot is safe, since no other value can be proposed at
-    // it.
-    for (const [slot, value] of above) if (!this.votes.has(slot)) votes.push({ slot, ballot, value });
-    const told = votes.filter(({ slot }) => slot >= first).sort((a, b) => a.slot - b.slot);
-    const parts: PromiseMessage[] = [];
-    let from = fromSlot;
-    let accepted: Accepted[] = [];
-    let bytes = 0;
-    const part = (to: Slot): void => {
-      const faulty: Faulty[] = [];
-      for (const range of this.faulty) {
-        if (range.to < Math.max(from, first) || range.from > to) continue;
-        faulty.push({
-          from: Math.max(range.from, from, first),
-          to: Math.min(range.to, to),
-          ballot: range.ballot,
-        });
-      }
-      parts.push({ kind: "promise", ballot, from, to, accepted, faulty, chosenUpTo, compactedUpTo });
-      from = to + 1;
-      accepted = [];
-      bytes = 0;
-    };
-    for (const vote of told) {
-      if (bytes > 0 && bytes + vote.value.length > sizes.promiseBytes) part(vote.slot - 1);
-      accepted.push(vote);
-      bytes += vote.value.length;
-    }
-    part(LAST_SLOT);
-    return parts;
-  }
+/** The readable votes from slot `first` on, in slot order. */
+function votesToReport(
+  acceptor: Acceptor,
+  ballot: Ballot,
+  first: Slot,
+  chosen: ReadonlyMap<Slot, Value>,
+): Accepted[] {
+  const votes = [...acceptor.votes.values()].filter((vote) => !acceptor.isFaulty(vote.slot));
+  // A replica may know that a slot is chosen and no longer have its vote: the vote was lost and the chosen value has
+  // repaired the slot, or the log listed the slot as chosen after a gap. To leave the slot out would claim that it has
+  // never voted there (A4). So it reports the chosen value as a vote at the promised ballot. That is safe, because no
+  // other value can be proposed at that ballot.
+  for (const [slot, value] of chosen) if (!acceptor.votes.has(slot)) votes.push({ slot, ballot, value });
+  return votes.filter(({ slot }) => slot >= first).sort((a, b) => a.slot - b.slot);
+}
 
-  isFaulty(slot: Slot): boolean {
-    for (const range of this.faulty) if (slot >= range.from && slot <= range.to) return true;
-    return false;
+/** The parts of `ranges` that lie between the slots `from` and `to`. */
+function rangesWithin(ranges: readonly Faulty[], from: Slot, to: Slot): Faulty[] {
+  const within: Faulty[] = [];
+  for (const range of ranges) {
+    if (range.to < from || range.from > to) continue;
+    within.push({ from: Math.max(range.from, from), to: Math.min(range.to, to), ballot: range.ballot });
   }
-
-  copy(): Acceptor {
-    return new Acceptor(this.promised, [...this.votes.values()], this.faulty, this.foundPromise);
-  }
+  return within;
 }

@@ -1,22 +1,23 @@
-// Catching up on chosen values (L4): whom to ask, when, and what to answer. Answers contain only values known to be
-// chosen, a chunk at a time. Values that are no longer in memory are read from the log on disk.
+// Catching up. A replica that has missed an `accept`, or was down, hears that slots are chosen whose values it lacks.
+// This class decides whom it asks for them, and when (L4).
 import type { ReplicaId, Slot } from "../terms/ballot.js";
 import type { ChosenEntry } from "../terms/message.js";
 import type { CoreSizes } from "../terms/sizes.js";
 import type { Learner } from "./learner.js";
 
 /** How often the wait for an answer may double. */
-const MOST_DOUBLINGS = 4;
+const MAX_DOUBLINGS = 4;
 
 export class CatchUp {
-  /** According to `source`, all slots up to this one are chosen. */
+  /** The highest slot up to which another replica has said that everything is chosen. It never decreases. */
   heardUpTo: Slot = 0;
+  /** The replica that has said so, and is asked first; 0 if there was none. */
   source: ReplicaId = 0;
-  /** Who was asked last; 0 if nobody was since we last made progress. */
+  /** The replica that was asked last; 0 if none was asked since `chosenUpTo` last grew. */
   askedLast: ReplicaId = 0;
-  /** When to ask, if this replica is still behind. Infinity: nothing is missing. */
+  /** When to ask, if this replica is still behind by then; Infinity if no request is planned. */
   askAt = Number.POSITIVE_INFINITY;
-  /** Requests sent since the last answer of any kind. A long answer may still be arriving, so each wait is longer. */
+  /** How many requests in a row were not answered. A long answer may still be arriving, so each wait is longer. */
   repeats = 0;
 
   /** `source` knows that all slots up to `upTo` are chosen. If some are still missing here at `askAt`, ask for them. */
@@ -29,22 +30,19 @@ export class CatchUp {
     if (this.repeats === 0) this.askAt = Math.min(this.askAt, askAt);
   }
 
-  /** A request was sent. Wait `ms` for the answer, and twice as long for each one in a row that is not answered. */
+  /** A request was sent. The wait for its answer is `ms`, and doubles with each request that is not answered. */
   asked(now: number, ms: number): void {
-    this.askAt = now + ms * 2 ** Math.min(this.repeats, MOST_DOUBLINGS);
+    this.askAt = now + ms * 2 ** Math.min(this.repeats, MAX_DOUBLINGS);
     this.repeats += 1;
   }
 
-  /**
-   * An answer came, or a connection was made, in which case the last request may have been lost with the old
-   * connection.
-   */
+  /** The last request needs no more waiting: a snapshot was offered, or a new connection may have lost the request. */
   askSoon(askAt: number): void {
     this.repeats = 0;
     this.askAt = Math.min(this.askAt, askAt);
   }
 
-  /** The requests so far were never sent: the next one goes to the source, at once. */
+  /** The program has held back all requests so far, so the next request goes to the source, at once. */
   startOver(now: number): void {
     this.askedLast = 0;
     this.askSoon(now);
@@ -67,7 +65,7 @@ export class CatchUp {
     return this.askedLast;
   }
 
-  /** Called when `chosenUpTo` has grown. Perhaps nothing is missing any more. */
+  /** `chosenUpTo` has grown, so the requests start over. None is needed if nothing is missing any more. */
   settle(chosenUpTo: Slot): void {
     this.askedLast = 0;
     this.repeats = 0;
@@ -79,7 +77,7 @@ export class CatchUp {
   }
 }
 
-/** The chosen values from `fromSlot` on that are still in memory, at most one chunk. */
+/** An answer to a request: the chosen values from `fromSlot` on that are in memory, up to a limited size. */
 export function recentEntries(learner: Learner, fromSlot: Slot, sizes: CoreSizes): ChosenEntry[] {
   const entries: ChosenEntry[] = [];
   let bytes = 0;

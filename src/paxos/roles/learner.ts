@@ -1,6 +1,6 @@
-// The learner: it knows which values are chosen. It delivers them exactly once, in slot order without gaps (L3), and
-// keeps the latest ones in memory for replicas that are catching up. Source: Lamport, "Paxos Made Simple", sections 2.3
-// and 3.
+// The learner: the values that this replica knows to be chosen. It may learn them in any order, but delivers each one
+// exactly once, in slot order and without gaps (L3). It keeps the latest values in memory for replicas that are
+// catching up. Source: Lamport, "Paxos Made Simple", sections 2.3 and 3.
 import { assert } from "../../base/assert.js";
 import type { Slot } from "../terms/ballot.js";
 import type { ChosenEntry } from "../terms/message.js";
@@ -8,15 +8,17 @@ import { CORE_SIZES } from "../terms/sizes.js";
 import { sameValue, type Value } from "../terms/value.js";
 
 export class Learner {
-  /** All slots up to this one are known to be chosen, including their values. */
+  /** The commit index: every slot up to this one is chosen, and its value was delivered. It never decreases. */
   chosenUpTo: Slot;
-  /** The log no longer has the values of slots up to this one, so other replicas cannot get them here. */
+  /** The log has dropped the slots up to this one, so other replicas cannot get them here. At most `chosenUpTo`. */
   compactedUpTo: Slot;
-  /** Values known to be chosen above the first gap. */
+  /** The chosen values in slots above `chosenUpTo`. They wait here until the slots before them are known too. */
   above = new Map<Slot, Value>();
-  /** The chosen values from `recentFrom` to `chosenUpTo`. */
+  /** The chosen values of all slots from `recentFrom` to `chosenUpTo`. */
   recent = new Map<Slot, Value>();
+  /** The first slot in `recent`, which is above `compactedUpTo`; `chosenUpTo + 1` if `recent` is empty. */
   recentFrom: Slot;
+  /** The total length of the values in `recent`. */
   recentBytes = 0;
 
   constructor(chosenUpTo: Slot, compactedUpTo: Slot, above: readonly ChosenEntry[]) {
@@ -45,9 +47,7 @@ export class Learner {
     return true;
   }
 
-  /**
-   * Returns the next value to execute and advances `chosenUpTo`; undefined if the next slot is not known to be chosen.
-   */
+  /** Delivers the next value and advances `chosenUpTo`; undefined if the next slot is not known to be chosen. */
   next(sizes = CORE_SIZES): ChosenEntry | undefined {
     const slot = this.chosenUpTo + 1;
     const value = this.above.get(slot);
@@ -72,7 +72,7 @@ export class Learner {
     this.recentFrom += 1;
   }
 
-  /** The state after `upTo` was installed, without the values that led to it. */
+  /** Jumps to `upTo`: a snapshot has brought the state after that slot, without the values that led to it. */
   install(upTo: Slot): void {
     assert(upTo > this.chosenUpTo, "a snapshot at or below chosenUpTo is ignored (A5)");
     for (const slot of this.above.keys()) if (slot <= upTo) this.above.delete(slot);

@@ -1,5 +1,7 @@
-// Collects the promises for one ballot and answers, slot by slot: does a quorum cover this slot, and which value must
-// be proposed there (P3)? Source: Lamport, "Paxos Made Simple", section 3 (phase 1 for infinitely many instances).
+// The promises that a candidate or leader has collected for one ballot. They answer two questions for each slot: has a
+// quorum reported on this slot, and which value must be proposed there (P3)? A promise *covers* a slot if it reports
+// the acceptor's vote there, or that the acceptor has no vote there. Source: Lamport, "Paxos Made Simple", section 3
+// (phase 1 for infinitely many instances).
 
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
 import { isPhase1Quorum, type Membership } from "../terms/membership.js";
@@ -7,22 +9,26 @@ import type { Accepted, Faulty, PromiseMessage } from "../terms/message.js";
 import type { Value } from "../terms/value.js";
 import { highestVote } from "./acceptor-rules.js";
 
-/** What one replica has promised so far. Its parts may come from different transmissions (F8). */
+/** What one acceptor has reported so far. The parts of its promise may come from different transmissions (F8). */
 interface Report {
   readonly replica: ReplicaId;
-  /** The ranges of slots that its parts describe, without the slots up to the `chosenUpTo` of each part. */
+  /** The ranges of slots that its parts describe. They leave out the slots that the acceptor reports as chosen. */
   readonly spoken: { readonly from: Slot; readonly to: Slot }[];
+  /** Its votes in those ranges, by slot. */
   readonly accepted: Map<Slot, Accepted>;
+  /** The slots in those ranges whose records it cannot read (A4). */
   readonly faulty: Faulty[];
 }
 
 export class PhaseOne {
   readonly ballot: Ballot;
+  /** One report for each replica that has promised. Reports are added and grow, but are never removed. */
   reports: Report[] = [];
-  /** The highest slot for which any promise reports a vote or damage, not counting damage without an end; 0 if none. */
+  /** The highest slot for which any promise reports a vote or damage, not counting a lost log tail; 0 if none. */
   highestReported: Slot = 0;
-  /** The highest `chosenUpTo` in any promise, and the replica that reported it. All slots up to it are chosen. */
+  /** The highest `chosenUpTo` in any promise. All slots up to it are chosen, but their values may be missing here. */
   chosenUpTo: Slot = 0;
+  /** The replica that has reported that `chosenUpTo`, and so has the values; 0 if none has. */
   chosenBy: ReplicaId = 0;
 
   constructor(ballot: Ballot) {
@@ -34,21 +40,7 @@ export class PhaseOne {
     return Math.max(this.highestReported, this.chosenUpTo);
   }
 
-  /**
-   * Above this slot, each promise says the same about every slot: no votes, no chosen values, and either all covered or
-   * all not. So if a quorum covers the last slot, it covers them all, and nothing was chosen there below this ballot
-   * (A8).
-   */
-  get uniformAbove(): Slot {
-    let above = this.recoverUpTo;
-    for (const { spoken, faulty } of this.reports) {
-      for (const { from, to } of [...spoken, ...faulty]) {
-        above = Math.max(above, from - 1, to === LAST_SLOT ? 0 : to);
-      }
-    }
-    return above;
-  }
-
+  /** Adds a part of the promise of `replica`. A part that arrives twice changes nothing. */
   add(replica: ReplicaId, part: PromiseMessage): void {
     let report = this.reports.find((candidate) => candidate.replica === replica);
     if (report === undefined) {
@@ -75,7 +67,9 @@ export class PhaseOne {
     }
   }
 
-  /** The value with the highest ballot that any promise reports for `slot`; undefined if there is none. */
+  /**
+   * The value of the vote with the highest ballot that any promise reports for `slot`; undefined if there is no vote.
+   */
   valueAt(slot: Slot): Value | undefined {
     return this.#voteAt(slot)?.value;
   }
@@ -90,7 +84,10 @@ export class PhaseOne {
     return highestVote(votes);
   }
 
-  /** P3: whether a phase-1 quorum covers `slot`; `membership` must be the one that votes on it. */
+  /**
+   * Whether a phase-1 quorum covers `slot`. Any quorum that may have chosen a value there shares an acceptor with it,
+   * so that value is among the reported votes (P3). `membership` must be the one that votes on the slot.
+   */
   isCovered(slot: Slot, membership: Membership): boolean {
     const covering: ReplicaId[] = [];
     for (const report of this.reports) if (this.#covers(report, slot)) covering.push(report.replica);
@@ -101,30 +98,6 @@ export class PhaseOne {
   hasCovered(replica: ReplicaId, slot: Slot): boolean {
     const report = this.reports.find((candidate) => candidate.replica === replica);
     return report !== undefined && this.#covers(report, slot);
-  }
-
-  /** Whether the promise of `replica` says anything about `slot`, even if only that it is damaged. */
-  hasSpoken(replica: ReplicaId, slot: Slot): boolean {
-    const report = this.reports.find((candidate) => candidate.replica === replica);
-    return report !== undefined && speaksFor(report, slot);
-  }
-
-  /** Whether any promise reports a damaged record for `slot`. */
-  isFaultyAt(slot: Slot): boolean {
-    return this.reports.some(({ faulty }) => faulty.some(({ from, to }) => from <= slot && slot <= to));
-  }
-
-  #covers(report: Report, slot: Slot): boolean {
-    if (!speaksFor(report, slot)) return false;
-    for (const range of report.faulty) {
-      if (slot < range.from || slot > range.to) continue;
-      // The lost vote does not matter if another replica reports a vote that is at least as high. To compare them, we
-      // must know the ballot of the lost one (F22).
-      if (range.ballot === 0) return false;
-      const vote = this.#voteAt(slot);
-      if (vote === null || vote.ballot < range.ballot) return false;
-    }
-    return true;
   }
 
   copy(): PhaseOne {
@@ -140,9 +113,51 @@ export class PhaseOne {
     copy.chosenBy = this.chosenBy;
     return copy;
   }
+
+  // The rest of this class is for damaged logs (extensions/damage). On sound disks, `#covers` is just `describes`.
+
+  #covers(report: Report, slot: Slot): boolean {
+    if (!describes(report, slot)) return false;
+    for (const range of report.faulty) {
+      if (slot < range.from || slot > range.to) continue;
+      // A lost vote does not matter if another acceptor reports a vote with a ballot that is at least as high. That can
+      // be decided only if the ballot of the lost vote is known (F22).
+      if (range.ballot === 0) return false;
+      const vote = this.#voteAt(slot);
+      if (vote === null || vote.ballot < range.ballot) return false;
+    }
+    return true;
+  }
+
+  /** Whether the promise of `replica` says anything about `slot`, even if only that it is damaged. */
+  hasSpoken(replica: ReplicaId, slot: Slot): boolean {
+    const report = this.reports.find((candidate) => candidate.replica === replica);
+    return report !== undefined && describes(report, slot);
+  }
+
+  /** Whether any promise reports a damaged record for `slot`. */
+  isFaultyAt(slot: Slot): boolean {
+    return this.reports.some(({ faulty }) => faulty.some(({ from, to }) => from <= slot && slot <= to));
+  }
+
+  /**
+   * Above this slot, each promise says the same about every slot: it has no vote and no chosen value there, and it
+   * covers either all those slots or none. So if a quorum covers `LAST_SLOT`, it covers them all, and nothing was
+   * chosen there at a lower ballot (A8).
+   */
+  get uniformAbove(): Slot {
+    let above = this.recoverUpTo;
+    for (const { spoken, faulty } of this.reports) {
+      for (const { from, to } of [...spoken, ...faulty]) {
+        above = Math.max(above, from - 1, to === LAST_SLOT ? 0 : to);
+      }
+    }
+    return above;
+  }
 }
 
-function speaksFor(report: Report, slot: Slot): boolean {
+/** Whether a part of the promise that has arrived includes `slot`. */
+function describes(report: Report, slot: Slot): boolean {
   for (const range of report.spoken) if (slot >= range.from && slot <= range.to) return true;
   return false;
 }

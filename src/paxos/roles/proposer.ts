@@ -1,7 +1,7 @@
-// The proposer. It prepares once for all slots (P2), proposes again what may already be chosen, fills gaps (P3),
-// proposes new commands (P4, P5), and counts votes per slot and ballot (L1). Source: "Paxos Made Simple", section 3.
+// The proposer: the ballot that this replica prepares or leads, the commands that wait for a slot, and the proposals
+// that wait for votes. `steps/phase-1.ts` and `steps/phase-2.ts` drive it. Source: "Paxos Made Simple", section 3.
 import { assert } from "../../base/assert.js";
-import { IN_FLIGHT_BYTES } from "../extensions/flow-control/progress.js";
+import { MAX_IN_FLIGHT_BYTES } from "../extensions/flow-control/progress.js";
 import { HeldCommands } from "../extensions/forwarding/held-commands.js";
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
 import { isPhase2Quorum, type Memberships } from "../terms/membership.js";
@@ -9,13 +9,10 @@ import type { CoreSizes } from "../terms/sizes.js";
 import { type Command, commandSize, encodeBatch, NOOP, type Value } from "../terms/value.js";
 import { PhaseOne } from "./phase-one.js";
 
-/**
- * How much may wait for a slot. Beyond this, commands of other replicas are dropped, and those replicas send them
- * again.
- */
-const QUEUE_BYTES = 64 << 20;
+/** Beyond this, the leader drops the commands that other replicas forward, and those replicas send them again. */
+const MAX_QUEUE_BYTES = 64 << 20;
 
-/** Commands of another replica. When they are chosen, `via` is told. */
+/** Forwarded commands of the replica `origin`. When they are chosen, the leader tells `via`, from which it has them. */
 export interface Caller {
   readonly via: ReplicaId;
   readonly origin: ReplicaId;
@@ -23,57 +20,72 @@ export interface Caller {
   readonly numbers: number[];
 }
 
+/** A value that the leader has proposed, and that is not known to be chosen yet. */
 export interface Proposal {
   readonly slot: Slot;
   readonly value: Value;
-  /** The replicas that have acknowledged it at this ballot, each listed once (L1). */
+  /** The replicas whose votes at this ballot are on their disks, each listed once (L1). */
   readonly votes: ReplicaId[];
-  /** The leader's own vote counts once this turn is synced (P8). */
+  /** The turn that wrote the leader's own vote. That vote counts once this turn is synced (P8). */
   readonly turn: number;
   readonly proposedAt: number;
+  /** The other replicas that have forwarded commands in this value. */
   readonly callers: readonly Caller[];
 }
 
+/** A command that waits for a slot, and the replica from which the leader has it. */
 interface Waiting {
   readonly command: Command;
   readonly via: ReplicaId;
 }
 
-/** `idle`: not leading; `preparing`: phase 1 is in progress; `leading`: a phase-1 quorum has promised. */
+/** `idle`: a follower; `preparing`: a candidate, in phase 1; `leading`: a phase-1 quorum has promised. */
 export type ProposerPhase = "idle" | "preparing" | "leading";
 
 export class Proposer {
   phase: ProposerPhase = "idle";
-  /** The ballot that is being prepared or led. Once given up, a ballot is never led again (P6). */
+  /** The ballot that is being prepared or led, or was last. It only grows, so no ballot is led twice (P6). */
   ballot: Ballot = 0;
+  /** The promises for `ballot`. */
   phaseOne: PhaseOne;
-  /** When this ballot started, and when its `prepare` was last sent. */
+  /** When the current phase began. Its timeouts count from then. */
   startedAt = 0;
+  /** When `prepare` was last sent. */
   preparedAt = 0;
-  /** The candidate's own promise counts once this turn is synced (P1). */
+  /** The turn that wrote the candidate's own promise. That promise counts once this turn is synced (P1). */
   promiseTurn = 0;
-  /** The ballot whose leader handed over to this one, and gave up a lease (R5); 0 if none did. */
-  released: Ballot = 0;
+  /** The first slot that `prepare` asks about. All earlier slots were known to be chosen when the ballot began. */
   firstSlot: Slot = 1;
+  /** Nothing was proposed at this ballot in this slot or a later one. It is at least `firstSlot`. */
   nextSlot: Slot = 1;
-  /** The value of `emptyAbove` in the heartbeats of this ballot, and the first slot of the membership it is for. */
-  emptyAbove: Slot;
-  emptyFor: Slot = 0;
-  /** The first slot of the newest membership for whose slots there are enough promises; 0 if none was checked. */
-  coveredFrom: Slot = 0;
-  /** The same for the newest membership whose voters were asked for promises. */
-  askedFrom: Slot = 0;
-  /** A change of the membership that waits for a slot. */
-  change: Value | null = null;
-  /** A roster that waits for a slot. */
-  roster: Value | null = null;
+  /** The open proposals of this ballot, by slot. It is empty unless the phase is `leading`. */
   inFlight = new Map<Slot, Proposal>();
+  /** The total length of the values in `inFlight`. */
   inFlightBytes = 0;
+  /** The queue of commands, oldest first. Only the entries from index `waitingFrom` on still wait. */
   waiting: Waiting[] = [];
   waitingFrom = 0;
+  /** The total size of the commands that still wait. */
   waitingBytes = 0;
-  /** Commands of other replicas that are waiting or in flight. */
+
+  // The remaining fields belong to extensions. They stand here because they last only as long as a ballot.
+
+  /** Forwarding: the commands of other replicas that are waiting or in flight. */
   held: HeldCommands;
+  /** Leases: the ballot whose leader has given up its lease and transferred its leadership here; 0 if none has (R5). */
+  released: Ballot = 0;
+  /** Reconfiguration: a change of the membership that waits for a slot; null if none does. */
+  change: Value | null = null;
+  /** Reconfiguration: a roster that waits for a slot; null if none does. */
+  roster: Value | null = null;
+  /** Reconfiguration: the first slot of the newest membership whose voters were asked for promises; 0 if none. */
+  askedFrom: Slot = 0;
+  /** Reconfiguration: the first slot of the newest membership of which a quorum has promised; 0 if none was checked. */
+  coveredFrom: Slot = 0;
+  /** Damage: caches `emptyAbove` for the heartbeats of this ballot; `LAST_SLOT` while it is not known (A8). */
+  emptyAbove: Slot;
+  /** Damage: the first slot of the membership for which `emptyAbove` was computed. */
+  emptyFor: Slot = 0;
 
   constructor() {
     this.phaseOne = new PhaseOne(0);
@@ -98,7 +110,7 @@ export class Proposer {
     this.askedFrom = 0;
   }
 
-  /** P6: stops leading. A later leader may still get the open proposals chosen. */
+  /** Stops preparing or leading. A later leader may still get the open proposals chosen (P6). */
   stop(): void {
     this.phase = "idle";
     this.change = null;
@@ -112,11 +124,11 @@ export class Proposer {
   }
 
   /**
-   * Adds a command to the queue. Commands of this replica's own clients are always accepted, since the caller limits
-   * their number. Commands of other replicas are dropped while the queue is too long.
+   * Adds a command to the queue. Commands of this replica's own clients are always taken, because the program limits
+   * their number. A forwarded command is dropped if the queue is too long, or already has that command.
    */
   enqueue(command: Command, via: ReplicaId, isOwn: boolean): void {
-    if (!isOwn && (this.waitingBytes > QUEUE_BYTES || !this.held.add(command))) return;
+    if (!isOwn && (this.waitingBytes > MAX_QUEUE_BYTES || !this.held.add(command))) return;
     this.waiting.push({ command, via });
     this.waitingBytes += commandSize(command);
   }
@@ -130,7 +142,11 @@ export class Proposer {
     return this.isWaiting ? commandSize(this.waiting[this.waitingFrom]!.command) : 0;
   }
 
-  /** The value to propose in a slot that is being recovered; undefined if the promises do not decide it yet (P3). */
+  /**
+   * The value that a new leader must propose in a slot that it recovers: the value of the highest reported vote, or a
+   * no-op if there is no vote (S7). Undefined if no quorum covers the slot yet: an unreported vote could be chosen
+   * (P3).
+   */
   recovered(slot: Slot, memberships: Memberships, chosenUpTo: Slot): Value | undefined {
     if (!this.phaseOne.isCovered(slot, memberships.of(slot, chosenUpTo))) return undefined;
     return this.phaseOne.valueAt(slot) ?? NOOP;
@@ -141,13 +157,16 @@ export class Proposer {
     return Math.max(this.nextSlot, this.phaseOne.recoverUpTo + 1, chosenUpTo + 1);
   }
 
-  /** Whether a new command may be proposed in `slot` at the moment (P3, P5). */
+  /**
+   * Whether a new value may be proposed in `slot` now. The voters of the slot must be known, and a quorum of them must
+   * have promised (P3). The bytes in flight are limited, because a successor must propose them all again (P5).
+   */
   mayProposeNew(slot: Slot, memberships: Memberships, chosenUpTo: Slot): boolean {
-    if (this.inFlightBytes > IN_FLIGHT_BYTES || !memberships.mayPropose(slot, chosenUpTo)) return false;
+    if (this.inFlightBytes > MAX_IN_FLIGHT_BYTES || !memberships.mayPropose(slot, chosenUpTo)) return false;
     return this.phaseOne.isCovered(slot, memberships.of(slot, chosenUpTo));
   }
 
-  /** Takes waiting commands from the queue and encodes them as one value, up to its maximum size. */
+  /** Takes as many waiting commands as fit, and encodes them as one value, so that they share one slot. */
   takeBatch(
     self: ReplicaId,
     sizes: CoreSizes,
@@ -176,7 +195,8 @@ export class Proposer {
   }
 
   /**
-   * Records that `value` is proposed in `slot`. Only one value is ever proposed in a slot at one ballot (invariant 6).
+   * Records that `value` is proposed in `slot`. Votes are told apart only by their ballots, so a slot must never get
+   * two values at one ballot.
    */
   propose(slot: Slot, value: Value, callers: readonly Caller[], turn: number, now: number): void {
     assert(this.phase === "leading", "only a leader proposes");
@@ -186,13 +206,13 @@ export class Proposer {
     this.nextSlot = Math.max(this.nextSlot, slot + 1);
   }
 
-  /** Counts a vote (L1). Returns true if the proposal has a quorum, and so is chosen. */
+  /** Counts the vote of `voter`, but only once. Returns true if the proposal has a quorum, and so is chosen (L1). */
   count(proposal: Proposal, voter: ReplicaId, memberships: Memberships, chosenUpTo: Slot): boolean {
     if (!proposal.votes.includes(voter)) proposal.votes.push(voter);
     return isPhase2Quorum(memberships.of(proposal.slot, chosenUpTo), proposal.votes);
   }
 
-  /** The slot is chosen, so there are no more votes to count. */
+  /** Closes a proposal whose slot is chosen. */
   remove(proposal: Proposal): void {
     if (!this.inFlight.delete(proposal.slot)) return;
     this.inFlightBytes -= proposal.value.length;
@@ -214,6 +234,7 @@ export class Proposer {
   }
 }
 
+/** Adds a forwarded command to the entry of its sender in `callers`, or makes a new entry. */
 function noteCaller(callers: Caller[], via: ReplicaId, command: Command): void {
   for (const caller of callers) {
     if (caller.via !== via || caller.origin !== command.origin) continue;

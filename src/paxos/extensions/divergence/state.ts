@@ -1,13 +1,15 @@
-// Finds replicas whose state has become wrong (C1). After every k-th slot all replicas send a digest of their state.
-// Each replica compares them for itself, and the leader has one vote like everyone else: a corrupt leader must not make
-// healthy replicas stop serving (F14).
+// Diverging states. Paxos gives all replicas the same log, but a command that is not deterministic, or a flipped bit,
+// can still give one replica another state. Without this extension, that replica would give wrong answers for ever.
+//
+// So from time to time each replica sends a digest, which is a checksum of its state after some slot. Each replica
+// compares the digests for itself, and stops serving if a majority contradicts it (C1). The leader's digest counts like
+// any other, because a corrupt leader must not make healthy replicas stop (F14). Source: Chandra et al., "Paxos Made
+// Live", section 6.2.
 import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import type { StateDigest } from "../../terms/message.js";
 
-/**
- * Digests kept for each replica, so that a replica that is behind can still compare its own with those of the others.
- */
-const KEPT = 16;
+/** How many digests of each replica are kept, so that a replica that is behind can still compare its own. */
+const MAX_DIGESTS = 16;
 const NONE: readonly StateDigest[] = [];
 
 export type Verdict =
@@ -32,39 +34,39 @@ export function judgeSlot(
 ): Verdict {
   const own = at(self);
   if (own === undefined) return OPEN;
-  const camps = new Map<number, ReplicaId[]>();
+  const groups = new Map<number, ReplicaId[]>();
   let silent = 0;
   for (const voter of voters) {
     const digest = at(voter);
     if (digest === undefined) silent += 1;
-    else if (camps.has(digest)) camps.get(digest)!.push(voter);
-    else camps.set(digest, [voter]);
+    else if (groups.has(digest)) groups.get(digest)!.push(voter);
+    else groups.set(digest, [voter]);
   }
   const majority = Math.floor(voters.length / 2) + 1;
   let largest = 0;
-  for (const [digest, members] of camps) {
+  for (const [digest, members] of groups) {
     if (members.length >= majority) return digest === own ? SOUND : { kind: "diverged", slot, members };
     largest = Math.max(largest, members.length);
   }
-  return camps.size > 1 ? { kind: "divided", slot, isFinal: largest + silent < majority } : OPEN;
+  return groups.size > 1 ? { kind: "divided", slot, isFinal: largest + silent < majority } : OPEN;
 }
 
 /** Searches from the end, because the newest slots are looked up most. */
-function voiceAt(voices: readonly StateDigest[], slot: Slot): StateDigest | undefined {
-  for (let i = voices.length - 1; i >= 0; i -= 1) if (voices[i]!.slot === slot) return voices[i];
+function digestAt(digests: readonly StateDigest[], slot: Slot): StateDigest | undefined {
+  for (let i = digests.length - 1; i >= 0; i -= 1) if (digests[i]!.slot === slot) return digests[i];
   return undefined;
 }
 
 export class Digests {
-  /** The latest digests of each replica, in ascending order of slots. */
+  /** The latest digests of each replica, in ascending order of slots. A list is replaced, but never changed. */
   voices = new Map<ReplicaId, readonly StateDigest[]>();
-  /** The last result of `newest`, until another digest arrives. */
+  /** Caches the last result of `newest`; null if the digests have changed since. */
   newestVoices: { readonly voters: readonly ReplicaId[]; readonly all: readonly StateDigest[] } | null;
-  /** This replica's state differs from the majority's. It answers no reads and does not lead. */
+  /** Whether this replica's state differs from the majority's. If so, it answers no reads and does not lead. */
   isFenced = false;
   /** Since when some digests have differed without a majority; Infinity if that is not so. */
   dividedSince = Number.POSITIVE_INFINITY;
-  /** The slot for which we reported that no majority can be found; 0 if we have not. */
+  /** The slot for which this replica has reported that no majority can be found; 0 if it has not. */
   dividedAt: Slot = 0;
 
   constructor() {
@@ -75,20 +77,20 @@ export class Digests {
    * Stores a digest and returns whether it is new. A later digest of the same replica and slot replaces the earlier
    * one.
    */
-  note(voice: StateDigest): boolean {
-    const { replica, slot, digest } = voice;
+  note(entry: StateDigest): boolean {
+    const { replica, slot, digest } = entry;
     if (slot < 1) return false;
     const before = this.voices.get(replica) ?? NONE;
     // Every heartbeat repeats the latest digests.
-    if (voiceAt(before, slot)?.digest === digest) return false;
+    if (digestAt(before, slot)?.digest === digest) return false;
     const isNewest = before.length === 0 || before[before.length - 1]!.slot < slot;
     const others = isNewest ? before : before.filter((other) => other.slot !== slot);
-    const after = [...others, voice];
+    const after = [...others, entry];
     if (!isNewest) after.sort((a, b) => a.slot - b.slot);
-    if (after.length > KEPT) after.shift();
+    if (after.length > MAX_DIGESTS) after.shift();
     this.voices.set(replica, after);
     this.newestVoices = null;
-    return after.includes(voice);
+    return after.includes(entry);
   }
 
   get isDivided(): boolean {
@@ -107,8 +109,8 @@ export class Digests {
 
   /** The newest digest of `replica`, of slot `upTo` at most. */
   of(replica: ReplicaId, upTo: Slot = Number.POSITIVE_INFINITY): StateDigest | undefined {
-    const voices = this.voices.get(replica) ?? NONE;
-    for (let i = voices.length - 1; i >= 0; i -= 1) if (voices[i]!.slot <= upTo) return voices[i];
+    const digests = this.voices.get(replica) ?? NONE;
+    for (let i = digests.length - 1; i >= 0; i -= 1) if (digests[i]!.slot <= upTo) return digests[i];
     return undefined;
   }
 
@@ -118,14 +120,17 @@ export class Digests {
     if (this.newestVoices?.voters === voters) return this.newestVoices.all;
     const all: StateDigest[] = [];
     for (const voter of voters) {
-      const voice = this.of(voter);
-      if (voice !== undefined) all.push(voice);
+      const entry = this.of(voter);
+      if (entry !== undefined) all.push(entry);
     }
     this.newestVoices = { voters, all };
     return all;
   }
 
-  /** Goes by the newest slot that allows a conclusion: once a state is wrong, it stays wrong. */
+  /**
+   * Compares the digests of the newest slot that allows a conclusion. That is enough, because a wrong state stays
+   * wrong.
+   */
   judge(self: ReplicaId, voters: readonly ReplicaId[]): Verdict {
     const own = this.voices.get(self) ?? NONE;
     let divided: Verdict = OPEN;
@@ -148,7 +153,7 @@ export class Digests {
   }
 
   #at(replica: ReplicaId, slot: Slot): number | undefined {
-    return voiceAt(this.voices.get(replica) ?? NONE, slot)?.digest;
+    return digestAt(this.voices.get(replica) ?? NONE, slot)?.digest;
   }
 
   copy(): Digests {

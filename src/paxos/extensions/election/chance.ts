@@ -2,6 +2,7 @@
 // never safety.
 
 export class Chance {
+  /** The whole state of the generator, an unsigned 32-bit integer. */
   state: number;
 
   constructor(seed: number) {

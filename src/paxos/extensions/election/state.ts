@@ -1,6 +1,12 @@
-// Decides who should lead. Only progress depends on it: safety holds with any number of leaders (S6). A replica runs
-// for leader only after a canvass has found a quorum willing to follow it (P1), so a partly connected replica disturbs
-// nobody (E2). Source: Ng et al., "Omni-Paxos" (quorum-connected heartbeats); Ongaro, "Consensus", 9.6 (pre-vote).
+// Leader election. Paxos is safe with any number of leaders (S6), but two proposers can keep outbidding each other, so
+// that nothing is chosen. And if the only proposer dies, another one must take over.
+//
+// So a follower runs for leader when it has heard no leader for a random time (E1). It first holds a pre-vote: it asks
+// the others whether they would follow, and prepares a ballot only if a quorum would. Otherwise a replica that is
+// partly cut off would keep deposing a healthy leader (E2). A replica that cannot reach the leader also finds a relay
+// that way (E5). Only progress depends on all this, never safety.
+//
+// Sources: Ongaro, "Consensus", section 9.6 (pre-vote); Ng et al., "Omni-Paxos" (quorum-connected heartbeats).
 import type { Ballot, ReplicaId } from "../../terms/ballot.js";
 import { holdersOf, type Membership, spareVoters } from "../../terms/membership.js";
 import type { CanvassReplyMessage } from "../../terms/message.js";
@@ -8,14 +14,15 @@ import { Chance } from "./chance.js";
 
 const NEVER = Number.POSITIVE_INFINITY;
 /**
- * Milliseconds. When the leader's connections close, the others start their canvasses at random times within this span,
- * so that usually one candidate comes first.
+ * When the leader's connections close, the others start their pre-votes at random times within this span, so that
+ * usually one candidate comes first.
  */
-const SUSPICION_SPREAD = 30;
+const SUSPICION_SPREAD_MS = 30;
 /** In units of T: how long a leader's first heartbeat may take after the handshake. */
-const GREETING = 0.1;
+const FIRST_HEARTBEAT_TIMEOUT = 0.1;
 
-interface Canvass {
+/** The answers to one pre-vote. Each list has a replica at most once. */
+interface PreVote {
   readonly round: number;
   readonly willing: ReplicaId[];
   readonly refused: ReplicaId[];
@@ -23,41 +30,44 @@ interface Canvass {
 
 export class Election {
   readonly self: ReplicaId;
-  /** T, in milliseconds. */
+  /** The election timeout T, in milliseconds. */
   readonly timeout: number;
+  /** The source of all random waits. Each draw changes all later ones. */
   readonly chance: Chance;
-  /** The leader last heard from, its ballot, and when it last said that it was connected to a quorum. */
+  /** The last known leader, which may be this replica; 0 if there is none. `hearsLeader` says whether it is alive. */
   leader: ReplicaId = 0;
+  /** The highest ballot at which this replica has led or has heard a leader. It never decreases. */
   leaderBallot: Ballot = 0;
+  /** When the leader of that ballot last said that it was connected to a quorum; -Infinity if it never has. */
   heardAt = Number.NEGATIVE_INFINITY;
-  /** The connection to the leader closed, and reconnecting failed (F31). */
+  /** Whether the connection to the leader has closed, and reconnecting has failed (F31). */
   isSuspected = false;
-  /** The highest ballot seen anywhere. This replica's next ballot will be higher (P1). */
+  /** The highest ballot seen anywhere. It never decreases, and this replica's next ballot is higher (P1). */
   highestSeen: Ballot;
-  /** When to start a canvass; Infinity while leading. */
+  /** When to start a pre-vote; Infinity while this replica prepares or leads, or if it may not run for leader. */
   candidacyAt: number;
   /**
-   * Whether this replica has postponed its own canvass in favour of another candidate. Reset when it hears from a
-   * leader, makes a promise or starts a canvass.
+   * Whether this replica has postponed its own pre-vote in favour of another candidate. It is reset when this replica
+   * hears a leader, makes a promise or starts a pre-vote.
    */
   hasYielded = false;
-  canvass: Canvass | null = null;
+  /** This replica's pre-vote that is in progress; null if there is none. */
+  canvass: PreVote | null = null;
+  /** The number of the latest pre-vote. It starts at random, so that answers from before a restart do not count. */
   nextRound: number;
   /** The peers to which there is a connection. */
   linked = new Set<ReplicaId>();
-  /**
-   * The peers that this process has connected to, or failed to. While some are missing, `isFresh` is true, for T at
-   * most.
-   */
+  /** The peers that this process has connected to, or failed to. It includes all of `linked`, and only grows. */
   tried = new Set<ReplicaId>();
   /** When a peer was last connected to for the first time. */
   metAt = Number.NEGATIVE_INFINITY;
+  /** When this process started. */
   readonly startedAt: number;
-  /** This replica is about to stop, and no longer runs for leader. */
+  /** Whether this replica is about to stop, and so no longer runs for leader. */
   isLeaving = false;
-  /** The peer through which to reach the leader when there is no direct connection (F28); 0: none. */
+  /** The relay: the peer through which to reach the leader if there is no direct connection; 0 if none (E5). */
   via: ReplicaId = 0;
-  /** When a peer with a state last offered to be that way. */
+  /** When a peer other than the witness last offered to be the relay. */
   offeredWayAt = Number.NEGATIVE_INFINITY;
   /** This replica has won a pre-vote, and waits until then for chosen values that it lacks (E4); 0 if it does not. */
   catchUpUntil = 0;
@@ -75,6 +85,7 @@ export class Election {
     this.candidacyAt = now + this.chance.between(timeout / 10, timeout / 2);
   }
 
+  /** Notes a ballot from any message. */
   see(ballot: Ballot): void {
     if (ballot > this.highestSeen) this.highestSeen = ballot;
   }
@@ -84,7 +95,7 @@ export class Election {
     this.see(ballot);
     if (ballot < this.leaderBallot) return false;
     if (ballot === this.leaderBallot) {
-      // Another replica may have been named as the leader since then, but it no longer leads.
+      // A relay may have named another replica as the leader meanwhile, and this message corrects that.
       const isNews = this.leader !== leader;
       this.leader = leader;
       return isNews;
@@ -97,7 +108,7 @@ export class Election {
     return true;
   }
 
-  /** The leader says that it is connected to a quorum. */
+  /** The leader says that it is connected to a quorum, so the election timer starts again (E1). */
   hearConnected(now: number): void {
     this.heardAt = now;
     this.isSuspected = false;
@@ -132,21 +143,21 @@ export class Election {
     this.candidacyAt += ms;
   }
 
-  /** This replica no longer leads or prepares. `soon`: it should try again at once (F25). */
+  /** This replica no longer leads or prepares. It runs again after a random wait, which is short if `soon` is set. */
   stop(now: number, soon: boolean): void {
     if (this.leader === this.self) this.leader = 0;
     this.canvass = null;
     this.postpone(now, soon ? 0 : this.timeout / 4, soon ? this.timeout / 25 : this.timeout);
   }
 
-  /** Schedules the next canvass at a random time, between `low` and `high` milliseconds from now. */
+  /** Schedules the next pre-vote at a random time, between `low` and `high` milliseconds from `now`. */
   postpone(now: number, low: number, high: number): void {
     this.candidacyAt = now + this.chance.between(low, high);
   }
 
   /**
-   * Gives a candidate that this replica would follow time to become the leader. It does so only once: a candidate that
-   * keeps asking because it reaches too few replicas must not keep back one that reaches a quorum (E2).
+   * Gives a candidate that this replica would follow time to become the leader. It does so only once. Otherwise a
+   * candidate that reaches too few replicas could keep asking, and so hold back a candidate that reaches a quorum (E2).
    */
   yield(now: number): void {
     if (this.hasYielded) return;
@@ -157,9 +168,7 @@ export class Election {
     );
   }
 
-  /**
-   * This replica has promised another's ballot. It gives that candidate time to become the leader and send heartbeats.
-   */
+  /** This replica has promised another replica's ballot, and gives that candidate time to win and send heartbeats. */
   support(now: number): void {
     this.hasYielded = false;
     this.postpone(now, this.timeout / 2, this.timeout);
@@ -175,7 +184,7 @@ export class Election {
     }
   }
 
-  /** A connection is gone for good. If it led to the leader, start a canvass after a short random time. */
+  /** The connection to `peer` is gone for good. If that was the leader, a pre-vote starts after a short random wait. */
   linkDown(peer: ReplicaId, now: number): void {
     this.linked.delete(peer);
     this.tried.add(peer);
@@ -184,29 +193,32 @@ export class Election {
     // Even a replica that never runs for leader, such as a witness, must be willing to follow another one now.
     this.isSuspected = true;
     if (this.candidacyAt === NEVER) return;
-    this.candidacyAt = Math.min(this.candidacyAt, now + this.chance.between(0, SUSPICION_SPREAD));
+    this.candidacyAt = Math.min(this.candidacyAt, now + this.chance.between(0, SUSPICION_SPREAD_MS));
   }
 
   /** Whether this replica started so recently that it may not know the current leader. */
   isFresh(now: number, membership: Membership): boolean {
     if (now >= this.startedAt + this.timeout) return false;
-    // The peer we have just connected to may be the leader, with its first heartbeat on the way.
-    if (now < this.metAt + this.timeout * GREETING) return true;
+    // A peer that has just connected may be the leader, with its first heartbeat on the way.
+    if (now < this.metAt + this.timeout * FIRST_HEARTBEAT_TIMEOUT) return true;
     for (const voter of membership.voters) if (voter !== this.self && !this.tried.has(voter)) return true;
     return false;
   }
 
+  /** Whether another replica has shown within the last T that it leads and is connected to a quorum. */
   hearsLeader(now: number): boolean {
     return !this.isSuspected && this.leader !== 0 && now - this.heardAt < this.timeout;
   }
 
-  /** How a replica that does not lead answers a canvass of `candidate`. */
+  /**
+   * How a replica that does not lead answers a pre-vote: it would follow only if it knows that it has no leader (E2).
+   */
   isWilling(candidate: ReplicaId, now: number, membership: Membership): boolean {
     if (candidate === this.leader) return true;
     return !this.isFresh(now, membership) && !this.hearsLeader(now);
   }
 
-  /** Starts a canvass, counting this replica as willing. Returns the round of the canvass. */
+  /** Starts a pre-vote, in which this replica counts as willing, and returns its number. */
   begin(now: number): number {
     this.nextRound += 1;
     this.hasYielded = false;
@@ -215,7 +227,7 @@ export class Election {
     return this.nextRound;
   }
 
-  /** Counts an answer. After too many refusals, the canvass is repeated after a short random wait (F33). */
+  /** Counts an answer. After too many refusals, the pre-vote is repeated after a short random wait (F33). */
   answer(from: ReplicaId, reply: CanvassReplyMessage, now: number, membership: Membership): void {
     this.see(reply.promised);
     const canvass = this.canvass;
@@ -228,12 +240,16 @@ export class Election {
     this.route(from, reply.leader, now, membership);
     const isLost = canvass.refused.length > spareVoters(membership, membership.voters);
     if (isLost) this.canvass = null;
-    // Any other voter starts its own canvass when it notices, a moment later, that the leader is gone.
+    // A voter that refuses because it has not noticed the leader's end yet will soon start its own pre-vote. A witness
+    // never does, so this replica must ask it again.
     const isEarly = this.isSuspected && from === membership.witness;
     if (isLost || isEarly) this.postpone(now, this.timeout / 25, this.timeout / 4);
   }
 
-  /** `peer` hears `leader` (0: none), so messages can go through it if there is no direct connection (F28). */
+  /**
+   * `peer` says that it hears `leader`, or none if that is 0. If the leader has no direct connection, `peer` becomes
+   * the relay (E5).
+   */
   route(peer: ReplicaId, leader: ReplicaId, now: number, membership: Membership): void {
     if (leader === 0 || leader === this.self) return;
     if (this.hearsLeader(now) && this.linked.has(this.leader)) return;
@@ -245,15 +261,15 @@ export class Election {
   }
 
   /**
-   * The replica in between is also asked for the chosen values, which a witness usually lacks (W2). So the other
-   * connected voters get T to offer a way.
+   * A relay is also asked for the chosen values, which a witness usually lacks (W2). So the other connected voters get
+   * T to offer themselves first.
    */
   mayHaveBetterWay(now: number, membership: Membership): boolean {
     const isRecent = now - Math.max(this.heardAt, this.offeredWayAt) < this.timeout;
     return isRecent && holdersOf(membership).some((voter) => this.linked.has(voter));
   }
 
-  /** Where to send messages for the leader: to the leader itself, or to a replica that hears it; 0 if nowhere. */
+  /** Where to send messages for another leader: to that leader, or to the relay; 0 if there is neither. */
   get way(): ReplicaId {
     if (this.leader === 0 || this.leader === this.self) return 0;
     if (this.linked.has(this.leader)) return this.leader;
@@ -261,8 +277,8 @@ export class Election {
   }
 
   /**
-   * Whether a quorum of both phases has answered the current canvass with yes. A leader with only a phase-1 quorum
-   * could get nothing chosen, and would keep back one that can (E2).
+   * Whether a quorum of both phases has answered the current pre-vote with yes. A leader with only a phase-1 quorum
+   * could get nothing chosen, and would hold back a candidate that can (E2).
    */
   isElectable(membership: Membership): boolean {
     return this.canvass !== null && spareVoters(membership, this.canvass.willing) >= 0;

@@ -1,6 +1,6 @@
-// Limits how much data the leader has in flight to each voter's disk: over the connection to a follower, or directly to
-// the leader's own disk. The limit is what has recently arrived within a short time (P7), so heartbeats never wait long
-// behind values.
+// What the leader has in flight to each voter's disk: over the connection to a follower, or directly to its own disk.
+// The limit for a voter is what has recently arrived there within a short time, so heartbeats never wait long behind
+// values (P7).
 import { Allowance } from "../../../base/allowance.js";
 import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import { type Membership, makesPhase2Quorum } from "../../terms/membership.js";
@@ -11,16 +11,18 @@ import { retransmitTimeout } from "./retransmit-timeout.js";
  * command is sent alone. After a leader fails, its successor receives all of this in promises and proposes it again. If
  * that took longer than an election timeout, the cluster would be without a leader for a long time.
  */
-export const IN_FLIGHT_BYTES = 8 << 20;
+export const MAX_IN_FLIGHT_BYTES = 8 << 20;
 /** In units of T: how long a value may wait behind others. */
 const TARGET_DELAY = 0.1;
 /** Counted for each value in addition to its length, which limits the number of small values. */
 const OVERHEAD_BYTES = 4 << 10;
 
+/** A proposal that was sent to one voter, and is not acknowledged yet. */
 interface Inflight {
   readonly slot: Slot;
   /** For the leader's own disk: the value has arrived when this turn is synced. */
   readonly turn: number;
+  /** The length of the value, plus `OVERHEAD_BYTES`. */
   readonly bytes: number;
   readonly sentAt: number;
   /** The latest heartbeat round when it was sent. */
@@ -31,33 +33,40 @@ interface Inflight {
   readonly isCopy: boolean;
 }
 
+/** The proposals that are in flight to one voter, and how quickly that voter takes them. */
 export class Progress {
+  /** How many bytes may be in flight. It follows the delays of recent values. */
   allowance: Allowance;
-  /** In the order in which they were sent. */
+  /** The values in flight, in the order in which they were sent. */
   parcels: Inflight[] = [];
+  /** The sum of the `bytes` of `parcels`. */
   bytes = 0;
-  /** How long the parcel that arrived last took, in milliseconds. */
+  /** How long the value that arrived last took, in milliseconds. */
   lately = 0;
-  /** How many times in a row something was considered lost. Reset when a value that was sent only once arrives. */
+  /** How many times in a row values were counted as lost. It is reset when a value that was sent only once arrives. */
   losses = 0;
-  /** The highest slot that was considered lost. */
+  /** The highest slot that was counted as lost. Values up to it may be copies. */
   lostUpTo: Slot = 0;
   /**
-   * The oldest parcel, as of the moment when a heartbeat sent after it was first seen to have arrived; that moment; and
-   * the round of that heartbeat.
+   * The slot of the oldest value, once a heartbeat that was sent after it has been acknowledged; 0 if there is none.
+   * The wait for its own acknowledgement counts from then.
    */
   overtaken: Slot = 0;
+  /** When that was noticed. */
   overtakenAt = 0;
+  /** The round of that heartbeat. */
   overtakenBy = 0;
   /** When a long message last made progress on the connection. */
   movedAt = Number.NEGATIVE_INFINITY;
-  /** Some proposal was lost, or was not sent because there was no room. */
+  /** Whether this voter lacks a proposal that was lost or had no room. It gets no new proposals until it has those. */
   isBehind = false;
-  /** How many of this turn's proposals there was room for. They are always the first ones. */
+  /**
+   * How many of this turn's proposals this voter had room for. They are always the first ones. It is 0 between turns.
+   */
   fresh = 0;
 
   constructor(electionMs: number) {
-    this.allowance = new Allowance(IN_FLIGHT_BYTES, electionMs * TARGET_DELAY);
+    this.allowance = new Allowance(MAX_IN_FLIGHT_BYTES, electionMs * TARGET_DELAY);
   }
 
   hasRoom(length: number): boolean {
@@ -66,10 +75,10 @@ export class Progress {
 
   /** Whether it has as much in flight as is ever allowed. */
   get isFull(): boolean {
-    return this.bytes >= IN_FLIGHT_BYTES;
+    return this.bytes >= MAX_IN_FLIGHT_BYTES;
   }
 
-  /** Returns false if there is no room for the value at the moment. */
+  /** Counts a value as in flight if there is room for it, and returns whether there was. */
   take(slot: Slot, length: number, round: number, now: number): boolean {
     if (this.hasRoom(length)) this.add(slot, 0, length, round, now);
     else this.isBehind = true;
@@ -84,24 +93,24 @@ export class Progress {
   }
 
   has(slot: Slot): boolean {
-    for (const parcel of this.parcels) if (parcel.slot === slot) return true;
+    for (const entry of this.parcels) if (entry.slot === slot) return true;
     return false;
   }
 
   /** A follower has acknowledged all slots up to `upTo`, and those in `slots`. */
   acknowledged(upTo: Slot, slots: readonly Slot[], now: number): void {
-    arrive(this, (parcel) => parcel.slot <= upTo || slots.includes(parcel.slot), now);
+    arrive(this, (entry) => entry.slot <= upTo || slots.includes(entry.slot), now);
   }
 
   /** The leader's own disk has everything up to `turn`. */
   synced(turn: number, now: number): void {
-    arrive(this, (parcel) => parcel.turn <= turn, now);
+    arrive(this, (entry) => entry.turn <= turn, now);
   }
 
   /**
-   * Heartbeats up to round `heard` have arrived, so values sent before them are no longer in transit. A value that is
-   * still not acknowledged after another `ms` counts as lost; the wait is longer if the disk has recently been slow. We
-   * cannot tell a slow disk from a loss, so the wait doubles each time in a row.
+   * The voter has acknowledged the heartbeats up to round `heard`, so the values sent before them have left the link. A
+   * value that is still not acknowledged after another `ms` counts as lost. The wait is longer if the disk has recently
+   * been slow, and doubles each time in a row, because a slow disk looks like a loss.
    */
   loseLate(heard: number, ms: number, now: number): void {
     const first = this.parcels[0];
@@ -113,7 +122,7 @@ export class Progress {
     } else if (now - this.overtakenAt >= retransmitTimeout(ms, first.bytes, this.lately) * 2 ** this.losses) {
       this.losses += 1;
       this.overtaken = 0;
-      lose(this, (parcel) => parcel.round < this.overtakenBy);
+      lose(this, (entry) => entry.round < this.overtakenBy);
     }
   }
 
@@ -122,7 +131,7 @@ export class Progress {
     lose(this, () => true);
   }
 
-  /** How long the oldest parcel has been in flight; 0 if there is none. */
+  /** How long the oldest value has been in flight; 0 if there is none. */
   age(now: number): number {
     const first = this.parcels[0];
     return first === undefined ? 0 : now - first.sentAt;
@@ -136,38 +145,39 @@ export class Progress {
   }
 }
 
-function arrive(flow: Progress, hasArrived: (parcel: Inflight) => boolean, now: number): void {
+function arrive(progress: Progress, hasArrived: (entry: Inflight) => boolean, now: number): void {
   let kept = 0;
-  for (const parcel of flow.parcels) {
-    if (!hasArrived(parcel)) {
-      flow.parcels[kept++] = parcel;
+  for (const entry of progress.parcels) {
+    if (!hasArrived(entry)) {
+      progress.parcels[kept++] = entry;
       continue;
     }
-    flow.bytes -= parcel.bytes;
-    if (parcel.isCopy) continue;
-    flow.lately = now - parcel.sentAt;
-    flow.losses = 0;
-    flow.allowance.arrived(parcel.sentAt, parcel.ahead, now);
+    progress.bytes -= entry.bytes;
+    if (entry.isCopy) continue;
+    progress.lately = now - entry.sentAt;
+    progress.losses = 0;
+    progress.allowance.arrived(entry.sentAt, entry.ahead, now);
   }
-  flow.parcels.length = kept;
+  progress.parcels.length = kept;
 }
 
-function lose(flow: Progress, isLost: (parcel: Inflight) => boolean): void {
-  for (const parcel of flow.parcels) if (isLost(parcel)) flow.lostUpTo = Math.max(flow.lostUpTo, parcel.slot);
-  flow.parcels = flow.parcels.filter((parcel) => !isLost(parcel));
-  flow.bytes = flow.parcels.reduce((sum, { bytes }) => sum + bytes, 0);
-  flow.isBehind = true;
+function lose(progress: Progress, isLost: (entry: Inflight) => boolean): void {
+  for (const entry of progress.parcels)
+    if (isLost(entry)) progress.lostUpTo = Math.max(progress.lostUpTo, entry.slot);
+  progress.parcels = progress.parcels.filter((entry) => !isLost(entry));
+  progress.bytes = progress.parcels.reduce((sum, { bytes }) => sum + bytes, 0);
+  progress.isBehind = true;
 }
 
-/** The flows to all voters at one ballot. */
+/** The progress of all voters at one ballot. */
 export class ProgressTracker {
   readonly self: ReplicaId;
   readonly electionMs: number;
-  /** The other voters, as they were last given. */
+  /** The other voters, as `reach` was last given them. They are the keys of `others`. */
   reached: readonly ReplicaId[];
-  /** To the leader's own disk. */
+  /** The progress of the leader's own disk. */
   own: Progress;
-  /** To the disks of the other voters. */
+  /** The progress of each other voter. */
   others = new Map<ReplicaId, Progress>();
 
   constructor(others: readonly ReplicaId[], self: ReplicaId, electionMs: number) {
@@ -178,16 +188,16 @@ export class ProgressTracker {
     for (const voter of others) this.others.set(voter, new Progress(electionMs));
   }
 
-  /** Call this when the other voters may have changed. A new one gets all proposals in flight. */
+  /** The other voters may have changed. A new voter counts as behind, so it gets all proposals in flight. */
   reach(others: readonly ReplicaId[]): void {
     if (others === this.reached) return;
     this.reached = others;
     for (const voter of this.others.keys()) if (!others.includes(voter)) this.others.delete(voter);
     for (const voter of others) {
       if (this.others.has(voter)) continue;
-      const flow = new Progress(this.electionMs);
-      flow.isBehind = true;
-      this.others.set(voter, flow);
+      const progress = new Progress(this.electionMs);
+      progress.isBehind = true;
+      this.others.set(voter, progress);
     }
   }
 
@@ -195,15 +205,16 @@ export class ProgressTracker {
     return this.others.get(voter)!;
   }
 
-  /** Sends a proposal to the leader's own disk, and to each of the other voters that has room for it. */
+  /** Counts a proposal as in flight to the leader's own disk, and to each other voter that has room for it. */
   propose(slot: Slot, turn: number, length: number, round: number, now: number): void {
     this.own.add(slot, turn, length, round, now);
-    for (const flow of this.others.values()) if (flow.take(slot, length, round, now)) flow.fresh += 1;
+    for (const progress of this.others.values())
+      if (progress.take(slot, length, round, now)) progress.fresh += 1;
   }
 
   /**
-   * Whether a quorum has room for `length` bytes. One slow disk delays nobody (P7), unless it is the leader's own and
-   * too much is waiting for it.
+   * Whether a quorum has room for `length` bytes. So one slow disk delays nobody, unless it is the leader's own and too
+   * much is waiting for it (P7).
    */
   keepUp(membership: Membership, length: number): boolean {
     if (this.own.isFull) return false;
@@ -218,7 +229,7 @@ export class ProgressTracker {
     const copy = Object.assign(Object.create(ProgressTracker.prototype) as ProgressTracker, this);
     copy.own = this.own.copy();
     copy.others = new Map();
-    for (const [voter, flow] of this.others) copy.others.set(voter, flow.copy());
+    for (const [voter, progress] of this.others) copy.others.set(voter, progress.copy());
     return copy;
   }
 }

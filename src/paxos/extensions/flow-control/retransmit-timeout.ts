@@ -8,9 +8,9 @@ export const SLOWEST_BYTES_PER_MS = 1000;
  * Limits the effect of one very slow answer to this many times the shortest wait, so that a loss after it is still
  * noticed.
  */
-const MOST = 8;
+const MAX_FACTOR = 8;
 
 /** In milliseconds, at least `least`. `lately` is how long the last answer took, counting only messages sent once. */
 export function retransmitTimeout(least: number, length: number, lately: number): number {
-  return Math.max(least, Math.min(2 * lately, MOST * least)) + length / SLOWEST_BYTES_PER_MS;
+  return Math.max(least, Math.min(2 * lately, MAX_FACTOR * least)) + length / SLOWEST_BYTES_PER_MS;
 }

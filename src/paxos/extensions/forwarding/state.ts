@@ -1,6 +1,9 @@
-// The commands of this replica's clients, from the moment they are proposed until they are known to be chosen. They go
-// to the leader, and again to each later leader (X1). If a command is chosen twice, sessions ensure that it takes
-// effect only once.
+// Forwarding. Only the leader proposes. Without forwarding, every client would have to find the leader, and a command
+// would be lost whenever a leader fails before the command is chosen.
+//
+// So any replica takes commands, and keeps them until it knows that they are chosen. It sends them to the leader, again
+// if they are late, and again to each later leader. A command may then be chosen twice, but its number ensures that it
+// takes effect only once (X1, `cluster/sessions.ts`).
 import { isRenewalDue } from "../../../base/renewal.js";
 import type { Caller } from "../../roles/proposer.js";
 import type { Ballot, ReplicaId, Slot } from "../../terms/ballot.js";
@@ -18,22 +21,23 @@ export interface ChosenForCallers {
 
 export class Forwarding {
   readonly self: ReplicaId;
+  /** How often this replica has been started. Commands are numbered from 1 in each incarnation. */
   readonly incarnation: number;
-  /** Commands not known to be chosen, by number, in the order in which they were proposed. */
+  /** The commands of this replica's clients that are not known to be chosen, by number, oldest first. */
   pending = new Map<number, Command>();
-  /** Numbers of commands not yet sent to the current leader. Some may no longer be pending; they are skipped. */
+  /** The numbers of the commands that were not sent to the current leader. Those that are not pending are skipped. */
   unsent: number[] = [];
-  /**
-   * The ballot of the leader to which the other pending commands were sent, and the replica they went through; 0: none.
-   */
+  /** The ballot of the leader to which the other pending commands were sent; 0 if all must be sent again. */
   handedTo: Ballot = 0;
+  /** The replica to which they were sent: that leader, or a relay. */
   handedVia: ReplicaId = 0;
-  /** The oldest pending command when we last checked, and since when it has been the oldest; 0 if there was none. */
+  /** The number of the oldest pending command at the last check; 0 if there was none. */
   oldest = 0;
+  /** Since when that command has been the oldest, or when its link last made progress. */
   oldestSince = 0;
-  /** How long the previous oldest command was the oldest. */
+  /** How long the command before it was the oldest, in milliseconds. */
   lately = 0;
-  /** How often everything was sent again because this command was late. */
+  /** How often all commands were sent again because the oldest one was late. */
   repeats = 0;
   /** At the leader: chosen proposals with forwarded commands, whose senders have not been told yet. Empty otherwise. */
   toNotify: ChosenForCallers[] = [];
@@ -86,7 +90,7 @@ export class Forwarding {
     }
   }
 
-  /** The link to `peer` is carrying, so commands that went that way are probably still in flight (P7). */
+  /** A long message to or from `peer` is making progress, so commands sent there are probably not lost (P7). */
   postponeRepeat(peer: ReplicaId, now: number): void {
     if (peer === this.handedVia) this.oldestSince = now;
   }

@@ -1,40 +1,43 @@
-// The leader's heartbeat rounds. They confirm reads, and show whether a quorum still hears the leader. An
-// acknowledgement counts from when its heartbeat was sent, not from when it came back (F35).
+// Heartbeats. An idle leader sends no `accept`. Without heartbeats, its followers could not tell it from a dead leader,
+// and would not learn that its last values are chosen. And a leader that is cut off would never notice it.
+//
+// So the leader sends numbered rounds of heartbeats, which carry its commit index, and the followers acknowledge them.
+// The acknowledgements show whether a quorum still hears the leader (E3), and they confirm reads (R1). Each counts from
+// when its heartbeat was sent, because many old acknowledgements may arrive at once after a pause (F35).
 import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import { type Membership, makesPhase2Quorum } from "../../terms/membership.js";
 
-/** How many rounds for every replica are remembered. Acknowledgements of older ones are too old to be useful. */
-const ROUNDS = 256;
+/** How many entries `sent` keeps. An acknowledgement of an older round is too old to be useful. */
+const MAX_ROUNDS = 256;
 
 export class Heartbeats {
-  /**
-   * The latest round. It is never reset while the process runs, not even at a new ballot, so each number is used once.
-   */
+  /** The latest round. It is not reset at a new ballot, so this process uses each number once. */
   round = 0;
   /**
-   * When the latest rounds for every replica were sent, oldest first. Rounds for a quorum only, of which there can be
-   * thousands in a second, count as sent with the one before them.
+   * When the latest rounds to every replica were sent, oldest first. A round to a quorum only counts as sent with the
+   * entry before it, because there can be thousands of those in a second.
    */
   sent: { readonly round: number; readonly at: number }[];
-  /** The latest round that each replica has acknowledged at the current ballot. */
+  /** The latest round that each replica has acknowledged at the current ballot. None is above `round`. */
   acked = new Map<ReplicaId, number>();
   /**
-   * For each replica, when the latest heartbeat it acknowledged was sent, or when a long message last made progress.
+   * When each replica was last known to follow: when the latest heartbeat that it acknowledged was sent, or when a long
+   * message last made progress. These times only grow within a ballot.
    */
   ackedSentAt = new Map<ReplicaId, number>();
-  /**
-   * The replicas whose last acknowledgement asked for a new ballot (A8), with the round in which they started to ask.
-   */
+  /** The replicas whose last acknowledgement asked for a new ballot, with the round in which they began to ask (A8). */
   asking = new Map<ReplicaId, number>();
   /** The replicas whose last acknowledgement said that their disk is full. */
   full = new Set<ReplicaId>();
-  /** What each replica has synced, according to its acknowledgements at the current ballot. */
+  /** The slot up to which the disk of each replica shows everything as chosen, as it has said at the current ballot. */
   synced = new Map<ReplicaId, Slot>();
-  /** The latest round that any replica has acknowledged, and those that have, in the order of their answers. */
+  /** The latest round that any replica has acknowledged. */
   answeredRound = 0;
+  /** The replicas that have acknowledged `answeredRound`, in the order of their answers. */
   answered: ReplicaId[] = [];
-  /** Until then, a round for reads need not go to every replica. */
+  /** Until this time, a round for reads need not go to every replica. */
   quorumOnlyUntil = 0;
+  /** When the next round to every replica is due. */
   nextAt = 0;
   /** The latest commit index that this replica has sent to the followers as their leader. At most `chosenUpTo`. */
   announcedUpTo: Slot = 0;
@@ -64,8 +67,8 @@ export class Heartbeats {
   }
 
   /**
-   * A long message to or from `replica` is making progress, with acknowledgements waiting behind it. This shows that
-   * the replica is alive, but confirms no reads.
+   * A long message to or from `replica` is making progress, and acknowledgements wait behind it. This shows that the
+   * replica is alive, but confirms no reads.
    */
   markAlive(replica: ReplicaId, now: number): void {
     if (this.ackedSentAt.has(replica)) this.#hear(replica, now);
@@ -79,13 +82,13 @@ export class Heartbeats {
     this.ackedSentAt.set(replica, Math.max(at, this.ackedSentAt.get(replica) ?? at));
   }
 
-  /** Starts a round for every replica, and returns its number. */
+  /** Starts a round to every replica, and returns its number. */
   begin(now: number, interval: number): number {
-    if (this.sent.push({ round: this.round + 1, at: now }) > ROUNDS) this.sent.shift();
+    if (this.sent.push({ round: this.round + 1, at: now }) > MAX_ROUNDS) this.sent.shift();
     return this.beginForQuorum(now, interval);
   }
 
-  /** The same for a round that goes only to `quickestQuorum`. */
+  /** Starts a round that goes only to `quickestQuorum`, and returns its number. */
   beginForQuorum(now: number, interval: number): number {
     this.round += 1;
     this.nextAt = now + interval;
@@ -107,6 +110,7 @@ export class Heartbeats {
     return null;
   }
 
+  /** Counts an acknowledgement of `round`. It is ignored if the same replica has acknowledged a later round. */
   acknowledge(
     from: ReplicaId,
     round: number,
@@ -148,15 +152,15 @@ export class Heartbeats {
   }
 
   /**
-   * The other replicas that do not ask for a new ballot. Only those count that have acknowledged a heartbeat sent after
-   * `since`, and a round no older than the first request.
+   * The other replicas that do not ask for a new ballot. A replica is listed only if that is recent news: it has
+   * acknowledged a heartbeat sent after `since`, in a round no older than the first request.
    */
   content(since: number): ReplicaId[] {
     const first = Math.min(...this.asking.values());
     const content: ReplicaId[] = [];
     for (const [replica, round] of this.acked) {
-      const isThere = round >= first && this.ackedSentAt.get(replica)! > since;
-      if (isThere && !this.asking.has(replica)) content.push(replica);
+      const isRecent = round >= first && this.ackedSentAt.get(replica)! > since;
+      if (isRecent && !this.asking.has(replica)) content.push(replica);
     }
     return content;
   }

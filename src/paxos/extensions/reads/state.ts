@@ -1,7 +1,9 @@
-// Linearizable reads without writing to the log (R1). The leader notes its `chosenUpTo` and starts a heartbeat round.
-// When a phase-2 quorum has acknowledged that round, the read may be answered from the state at that slot. Each id is
-// used only once, so a late answer to another request cannot be mistaken for this one. Source: Ongaro, "Consensus",
-// section 6.4 (read index), with Paxos quorums.
+// Linearizable reads. A replica cannot simply answer a read from its own state: a follower may be behind, and a leader
+// may have been replaced without knowing it. Without this extension, every read would need a slot in the log.
+//
+// Instead, the leader notes its `chosenUpTo` and starts a round of heartbeats. If a phase-2 quorum acknowledges that
+// round, no later leader had got anything chosen when the read began. So any replica may answer the read once it has
+// executed that slot (R1). Source: Ongaro, "Consensus", section 6.4 (read index), with Paxos quorums.
 import { assert } from "../../../base/assert.js";
 import type { Ballot, ReplicaId, Slot } from "../../terms/ballot.js";
 import type { Membership } from "../../terms/membership.js";
@@ -15,10 +17,10 @@ export interface ReadRequest {
   readonly id: number;
 }
 
-/** The number of the read that a replica itself makes if its log has lost its end (A8). Those of clients are from 1. */
+/** The number of the read that a replica makes if its log has lost its tail (A8). Clients' reads count from 1. */
 export const OWN_READ = 0;
 
-/** Added to the id of a request for `OWN_READ`. Votes depend on its answer, so that must not depend on clocks. */
+/** This is added to the id of a request for `OWN_READ`. Votes depend on its answer, so no lease may answer it. */
 const NEEDS_QUORUM = 2 ** 52;
 
 /** Whether only a heartbeat round may confirm the request with this id. */
@@ -35,30 +37,33 @@ export interface ReadRound {
   readonly requests: readonly ReadRequest[];
 }
 
+/** One request to the leader, for several reads of this replica's clients. */
 interface Attempt {
   readonly id: number;
   readonly reads: readonly number[];
+  /** When it was made. */
   readonly at: number;
   /** Its reads were requested again under another id. An answer to this attempt still counts. */
   readonly isRepeated: boolean;
 }
 
 /**
- * If there are more attempts, the oldest repeated one is dropped. One that was not repeated is kept, since it is the
- * only request for its reads.
+ * Beyond this, the oldest attempt that was repeated is dropped. Any other is kept, since it is the only request for its
+ * reads.
  */
-const ATTEMPTS = 256;
+const MAX_ATTEMPTS = 256;
 
 /** How many requests may wait at a leader. Further ones are dropped, and the replicas that sent them ask again. */
-const WAITING_READS = 65536;
+const MAX_WAITING_REQUESTS = 65536;
 
 export class ReadIndexes {
-  /** The next id. It includes the incarnation, so ids stay unique across restarts. */
+  /** The id of the next request. It includes the incarnation, so a late answer never fits a later request. */
   nextId: number;
-  /** Reads of this replica's clients that have not been requested yet. */
+  /** The reads of this replica's clients that the next request will be for. All of them are in `open`. */
   fresh: number[] = [];
-  /** The ballot of the leader that was last asked, and the replica the request went through; 0 if none. */
+  /** The ballot of the leader that was last asked; 0 if none was. */
   askedOf: Ballot = 0;
+  /** The replica to which that request was sent: the leader, or a relay. */
   askedVia: ReplicaId = 0;
   /** Reads of this replica's clients that have not been answered yet. */
   open = new Set<number>();
@@ -68,7 +73,9 @@ export class ReadIndexes {
   waiting: ReadRequest[] = [];
   /** At the leader: rounds in progress, oldest first. */
   rounds: ReadRound[] = [];
-  /** Whether requests carry this replica's promise, which older releases would not understand (R8). */
+  /**
+   * Whether requests carry this replica's promise. They do once no replica has a release that would misread it (R8).
+   */
   sendsPromise = false;
 
   constructor(incarnation: number) {
@@ -104,7 +111,7 @@ export class ReadIndexes {
     const id = this.nextId + (this.fresh.includes(OWN_READ) ? NEEDS_QUORUM : 0);
     this.nextId += 1;
     this.attempts.push({ id, reads: this.fresh, at: now, isRepeated: false });
-    if (this.attempts.length > ATTEMPTS) {
+    if (this.attempts.length > MAX_ATTEMPTS) {
       const oldest = this.attempts.findIndex(({ isRepeated }) => isRepeated);
       if (oldest >= 0) this.attempts.splice(oldest, 1);
     }
@@ -138,7 +145,7 @@ export class ReadIndexes {
 
   /** At the leader: adds a request for the next heartbeat round. */
   enqueue(request: ReadRequest): void {
-    if (this.waiting.length < WAITING_READS) this.waiting.push(request);
+    if (this.waiting.length < MAX_WAITING_REQUESTS) this.waiting.push(request);
   }
 
   /** At the leader: removes and returns the waiting requests that a lease may answer. */
