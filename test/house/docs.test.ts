@@ -16,6 +16,7 @@ const DOCUMENTS = [
   "CHANGELOG.md",
   "examples/README.md",
   "SECURITY.md",
+  "src/paxos/README.md",
   ...readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name.replaceAll(sep, "/")}`),
@@ -199,6 +200,14 @@ test("docs/etcd-server/client.md has every error of the client with its code", (
   for (const [, name, code = "REFUSED"] of classes) {
     assert.equal(rows.find(([first]) => first === name)?.[1], code, name);
   }
+});
+
+test("src/paxos/README.md has a line for each extension, and each step in its order of reading", () => {
+  const text = readText("src/paxos/README.md");
+  const linked = (pattern: RegExp) => [...text.matchAll(pattern)].map(([, name]) => name).sort();
+  const namesIn = (folder: string) => readdirSync(join(ROOT, "src/paxos", folder)).sort();
+  assert.deepEqual(linked(/^\| \[([\w-]+)\]\(extensions\/\1\//gm), namesIn("extensions"));
+  assert.deepEqual(linked(/^\| \d \| \[steps\/([\w.-]+)\]/gm), namesIn("steps"));
 });
 
 test("docs/learning.md begins with the claims of the lecture, each with its function, tours and test", () => {

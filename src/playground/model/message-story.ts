@@ -38,7 +38,7 @@ export function tellMessage(flight: Flight, change: Change): Story {
       );
     case "heartbeat":
     case "forwarded":
-      return tellWatermark(from, change);
+      return tellCommitIndex(from, change);
     case "heartbeatAck":
       return story(`Replica ${to} hears that ${from} still follows it.`, "", "E3");
     case "canvass": {
@@ -226,7 +226,7 @@ function tellAccepted(from: ReplicaId, message: AcceptedMessage, change: Change)
   );
 }
 
-function tellWatermark(from: ReplicaId, change: Change): Story {
+function tellCommitIndex(from: ReplicaId, change: Change): Story {
   const { before, after, sent } = change;
   if (sent.some(({ message }) => message.kind === "reject")) {
     return refusal(

@@ -150,7 +150,7 @@ function tellTimer(change: Change): Story {
   }
   if (kinds.has("canvass")) {
     return story(
-      `Replica ${id} has heard no leader for a while, and asks who would follow it.`,
+      `Replica ${id} has heard no leader for a while, and asks in a pre-vote who would follow it.`,
       "So a replica with a bad connection does not disturb a leader that the others can hear.",
       "E1",
       "P1",

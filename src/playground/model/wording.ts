@@ -69,6 +69,7 @@ export function kindName(message: Message): string {
   if (message.kind === "readIndexReply") return "answer about a read";
   if (message.kind === "transfer") return "request to take over";
   if (message.kind === "heartbeatAck") return "answer to a heartbeat";
-  if (message.kind === "canvassReply") return "answer to a canvass";
+  if (message.kind === "canvass") return "pre-vote";
+  if (message.kind === "canvassReply") return "answer to a pre-vote";
   return message.kind;
 }

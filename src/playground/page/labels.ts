@@ -50,6 +50,8 @@ export function labelOf({ message, purpose }: Flight): string {
       return `accepted ${ballotText(message.ballot)}`;
     case "reject":
       return `reject ${ballotText(message.ballot)}`;
+    case "canvass":
+      return "pre-vote";
     case "canvassReply":
       return message.willing ? "would follow" : "would not";
     case "heartbeatAck":

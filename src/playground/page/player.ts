@@ -60,7 +60,7 @@ export const seen = signal(0);
 export const time = signal(0);
 export const isPlaying = signal(false);
 export const speed = signal(1);
-/** Whether heartbeats and canvasses are shown, and stopped at. */
+/** Whether heartbeats and pre-votes are shown, and stopped at. */
 export const showsAll = signal(false);
 /** Nobody can change what is shown. */
 export const isRecorded = signal(false);
