@@ -15,7 +15,7 @@ import * as snapshots from "./extensions/snapshots/steps.js";
 import * as stalls from "./extensions/stalls/steps.js";
 import * as transfer from "./extensions/transfer/steps.js";
 import type { PaxosState } from "./state.js";
-import { onLearn, onLearned } from "./steps/learn.js";
+import { catchUpFrom, onLearn, onLearned } from "./steps/learn.js";
 import { countOwnPromise, onPrepare, onPromise, onReject, sendPrepare } from "./steps/phase-1.js";
 import { countOwnVotes, onAccept, onAccepted } from "./steps/phase-2.js";
 import type { ReplicaId } from "./terms/ballot.js";
@@ -127,7 +127,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       return;
     // Catching up.
     case "behind":
-      p.catchUp.hear(event.from, event.upTo, p.learner.chosenUpTo, now);
+      catchUpFrom(p, event.from, event.upTo, now);
       return;
     case "mayLearn":
       p.catchUp.startOver(now);

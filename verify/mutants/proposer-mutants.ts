@@ -20,7 +20,7 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
     file: PHASE_1_STEPS,
     find: "const ballot = ballotAbove(highest, p.self);",
     replace: "const ballot = ballotAbove(p.proposer.ballot, p.self);\n    p.acceptor.promised = ballot;",
-    also: [{ file: PHASE_1_STEPS, find: "assert(p.acceptor.prepare(ballot),", replace: "assert(true," }],
+    also: [{ file: PHASE_1_STEPS, find: "assert(hasPromised,", replace: "assert(true," }],
     caughtBy: { search: "walks", check: ["ballotUniqueness", "promiseMonotonic"] },
   },
   {
@@ -75,9 +75,9 @@ export const PROPOSER_MUTANTS: readonly Mutant[] = [
   {
     name: "M16",
     what: "a new leader leaves the slots empty in which nobody reports a vote",
-    file: "src/paxos/roles/proposer.ts",
-    find: "return this.phaseOne.valueAt(slot) ?? NOOP;",
-    replace: "return this.phaseOne.valueAt(slot);",
+    file: "src/paxos/roles/phase-one.ts",
+    find: "return this.valueAt(slot) ?? NOOP;",
+    replace: "return this.valueAt(slot);",
     caughtBy: { search: "walks", check: "progress" },
   },
   {

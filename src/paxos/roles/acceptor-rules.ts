@@ -1,6 +1,9 @@
-// The three decisions that make Paxos safe, as pure functions: when an acceptor may promise, when it may accept, and
-// which value a proposer must take over from the promises. A ballot is what the paper calls a proposal number, and a
-// vote is an accepted proposal. Source: Lamport, "Paxos Made Simple", section 2.2.
+// The three decisions at the heart of Paxos, as pure functions: when an acceptor may promise, when it may accept, and
+// which value a proposer must take over from the promises. `acceptor.ts` and `phase-one.ts` apply them. Source:
+// Lamport, "Paxos Made Simple", section 2.2.
+//
+// A ballot is the paper's proposal number. It encodes the replica that owns it (`replicaOf`), so no two replicas share
+// a ballot. `NO_BALLOT` is below them all.
 import type { Ballot } from "../terms/ballot.js";
 import { NO_BALLOT } from "../terms/ballot.js";
 import type { Value } from "../terms/value.js";
@@ -12,8 +15,8 @@ export interface Vote {
 }
 
 /**
- * How an acceptor that has promised `promised` answers `prepare` at `ballot` (A1): "promise" is a new promise, which
- * must be durable before the answer is sent; "again" repeats the promise it has already made.
+ * How an acceptor that has promised `promised` answers a `prepare` at `ballot` (A1). "promise" is a new promise, which
+ * must be on disk before it is sent. "again" repeats the same promise, in case the first answer was lost.
  */
 export function mayPromise(promised: Ballot, ballot: Ballot): "promise" | "again" | "reject" {
   if (ballot > promised) return "promise";

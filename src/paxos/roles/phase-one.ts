@@ -1,12 +1,14 @@
-// The promises that a candidate or leader has collected for one ballot. They answer two questions for each slot: has a
-// quorum reported on this slot, and which value must be proposed there (P3)? A promise *covers* a slot if it reports
-// the acceptor's vote there, or that the acceptor has no vote there. Source: Lamport, "Paxos Made Simple", section 3
-// (phase 1 for infinitely many instances).
+// The promises that a candidate or leader has collected for one ballot, and the value that they force it to propose in
+// each slot (P3). Source: Lamport, "Paxos Made Simple", section 3 (phase 1 for infinitely many instances).
+//
+// A promise *covers* a slot if it gives the acceptor's vote there, or says that there is no vote. It does not cover the
+// slots that it reports as chosen, because the acceptor has dropped its votes there. Nor does it cover the slots of a
+// part that has not arrived.
 
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
 import { isPhase1Quorum, type Membership } from "../terms/membership.js";
 import type { Accepted, Faulty, PromiseMessage } from "../terms/message.js";
-import type { Value } from "../terms/value.js";
+import { NOOP, type Value } from "../terms/value.js";
 import { highestVote } from "./acceptor-rules.js";
 
 /** What one acceptor has reported so far. The parts of its promise may come from different transmissions (F8). */
@@ -47,6 +49,7 @@ export class PhaseOne {
       report = { replica, spoken: [], accepted: new Map(), faulty: [] };
       this.reports.push(report);
     }
+    // The slots that the part reports as chosen must not count as slots without a vote (F8).
     const from = Math.max(part.from, part.chosenUpTo + 1);
     const known = report.spoken.some((range) => range.from <= from && range.to >= part.to);
     if (!known && from <= part.to) report.spoken.push({ from, to: part.to });
@@ -68,6 +71,27 @@ export class PhaseOne {
   }
 
   /**
+   * The value that the leader must propose in `slot`; undefined if it may propose nothing, because no quorum covers the
+   * slot yet. `membership` has the acceptors of that slot.
+   *
+   * Any two quorums share an acceptor. So if a value was chosen at a lower ballot, some covering promise reports a vote
+   * for it, and the vote with the highest ballot has that value (S2). If no covering promise reports a vote, no value
+   * was chosen at a lower ballot, and the promises ensure that none will be. Then any value is safe, and the leader
+   * takes a no-op (S7).
+   */
+  valueToPropose(slot: Slot, membership: Membership): Value | undefined {
+    if (!this.isCovered(slot, membership)) return undefined;
+    return this.valueAt(slot) ?? NOOP;
+  }
+
+  /** Whether the promises that cover `slot` are a phase-1 quorum of `membership`. */
+  isCovered(slot: Slot, membership: Membership): boolean {
+    const covering: ReplicaId[] = [];
+    for (const report of this.reports) if (this.#covers(report, slot)) covering.push(report.replica);
+    return isPhase1Quorum(membership, covering);
+  }
+
+  /**
    * The value of the vote with the highest ballot that any promise reports for `slot`; undefined if there is no vote.
    */
   valueAt(slot: Slot): Value | undefined {
@@ -82,16 +106,6 @@ export class PhaseOne {
       if (vote !== undefined) votes.push(vote);
     }
     return highestVote(votes);
-  }
-
-  /**
-   * Whether a phase-1 quorum covers `slot`. Any quorum that may have chosen a value there shares an acceptor with it,
-   * so that value is among the reported votes (P3). `membership` must be the one that votes on the slot.
-   */
-  isCovered(slot: Slot, membership: Membership): boolean {
-    const covering: ReplicaId[] = [];
-    for (const report of this.reports) if (this.#covers(report, slot)) covering.push(report.replica);
-    return isPhase1Quorum(membership, covering);
   }
 
   /** Whether the promise of `replica` covers `slot`. */
@@ -114,7 +128,8 @@ export class PhaseOne {
     return copy;
   }
 
-  // The rest of this class is for damaged logs (extensions/damage). On sound disks, `#covers` is just `describes`.
+  // The rest of this class is for damaged logs (extensions/damage), and a first reading can end here. On sound disks,
+  // a report covers a slot if one of its `spoken` ranges includes it.
 
   #covers(report: Report, slot: Slot): boolean {
     if (!describes(report, slot)) return false;

@@ -6,7 +6,7 @@ import { HeldCommands } from "../extensions/forwarding/held-commands.js";
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../terms/ballot.js";
 import { isPhase2Quorum, type Memberships } from "../terms/membership.js";
 import type { CoreSizes } from "../terms/sizes.js";
-import { type Command, commandSize, encodeBatch, NOOP, type Value } from "../terms/value.js";
+import { type Command, commandSize, encodeBatch, type Value } from "../terms/value.js";
 import { PhaseOne } from "./phase-one.js";
 
 /** Beyond this, the leader drops the commands that other replicas forward, and those replicas send them again. */
@@ -142,14 +142,9 @@ export class Proposer {
     return this.isWaiting ? commandSize(this.waiting[this.waitingFrom]!.command) : 0;
   }
 
-  /**
-   * The value that a new leader must propose in a slot that it recovers: the value of the highest reported vote, or a
-   * no-op if there is no vote (S7). Undefined if no quorum covers the slot yet: an unreported vote could be chosen
-   * (P3).
-   */
+  /** @deprecated Use `phaseOne.valueToPropose`. */
   recovered(slot: Slot, memberships: Memberships, chosenUpTo: Slot): Value | undefined {
-    if (!this.phaseOne.isCovered(slot, memberships.of(slot, chosenUpTo))) return undefined;
-    return this.phaseOne.valueAt(slot) ?? NOOP;
+    return this.phaseOne.valueToPropose(slot, memberships.of(slot, chosenUpTo));
   }
 
   /** The first slot for new commands: above every slot that was proposed, reported or is known to be chosen (P4). */

@@ -24,17 +24,21 @@ export function markChosen(p: PaxosState, slot: Slot, value: Value): void {
   forwarding.noteCallers(p, proposal);
 }
 
-/** Passes chosen values to the state machine, in slot order. It stops at the first slot not known to be chosen (L3). */
+/**
+ * Moves `chosenUpTo` forward, and passes the value of each slot to the state machine. It stops at the first slot that
+ * is not known to be chosen, so values are executed in slot order (L3).
+ */
 export function advance(p: PaxosState, out: Outbox): void {
   const before = p.learner.chosenUpTo;
   for (let entry = p.learner.next(p.sizes); entry !== undefined; entry = p.learner.next(p.sizes)) {
     out.chosen.push(entry);
-    // From now on, promises report the slot as chosen, so the vote is no longer needed (S9).
+    // From now on, promises report the slot as chosen, so the acceptor drops its vote (S9).
     p.acceptor.settle(entry.slot);
     reconfiguration.applyChange(p, entry, out);
     forwarding.forgetChosenCommands(p, entry.value);
   }
   if (p.learner.chosenUpTo === before) return;
+  // If nothing is missing any more, a planned request for chosen values is cancelled.
   p.catchUp.settle(p.learner.chosenUpTo);
   flowControl.followMembership(p);
 }
@@ -46,8 +50,10 @@ interface CommitIndex {
 }
 
 /**
- * At a follower. The commit index names no values, but a vote at exactly the leader's ballot is a vote for the leader's
- * proposal, and so for the chosen value. A vote at another ballot may be for a value that has lost (L2).
+ * At a follower, for the commit index in an `accept`, a heartbeat or any other message of the leader. The index names
+ * no values. But a vote at exactly the leader's ballot is a vote for the leader's proposal, so the follower takes it
+ * for the chosen value. A vote at another ballot may be for a value that has lost (L2). This relies on a rule for
+ * leaders: a leader whose proposal has lost must step down before it announces that slot (`onLearned`).
  */
 export function onCommitIndex(
   p: PaxosState,
@@ -71,7 +77,12 @@ export function onCommitIndex(
   }
   advance(p, out);
   // Any values that are still missing may be on their way, so this replica waits a little before it asks for them.
-  p.catchUp.hear(from, m.chosenUpTo, learner.chosenUpTo, now + p.heartbeatMs);
+  catchUpFrom(p, from, m.chosenUpTo, now + p.heartbeatMs);
+}
+
+/** `peer` knows all chosen values up to `upTo`. If this replica still lacks some at the time `askAt`, it asks (L4). */
+export function catchUpFrom(p: PaxosState, peer: ReplicaId, upTo: Slot, askAt: number): void {
+  p.catchUp.hear(peer, upTo, p.learner.chosenUpTo, askAt);
 }
 
 /** At the end of every turn: asks another replica for chosen values that have not arrived by themselves (L4). */
@@ -80,13 +91,13 @@ export function askForMissing(p: PaxosState, now: number, out: Outbox): void {
   if (now < catchUp.askAt || !catchUp.isBehind(learner.chosenUpTo)) return;
   catchUp.asked(now, 4 * p.heartbeatMs);
   const source = catchUp.choose(election.linked);
-  if (source === 0) return;
+  if (source === 0) return; // No replica is connected.
   out.send([source], { kind: "learn", fromSlot: learner.chosenUpTo + 1 });
 }
 
 /**
- * Any replica answers a request for chosen values, because they are facts and not votes. The core has only the latest
- * values in memory, so it asks the program that runs it to send older ones, from the log or as a snapshot (L4).
+ * Any replica answers a request for chosen values, because they are facts and not votes. It has only the latest values
+ * in memory, so it asks the program that runs it to send older ones, from the disk or as a snapshot (L4).
  */
 export function onLearn(p: PaxosState, from: ReplicaId, m: LearnMessage, out: Outbox): void {
   const { chosenUpTo, compactedUpTo, recentFrom } = p.learner;
@@ -100,7 +111,7 @@ export function onLearn(p: PaxosState, from: ReplicaId, m: LearnMessage, out: Ou
   }
 }
 
-/** Takes chosen values, which another replica has sent or which were read back from this replica's own log. */
+/** Takes chosen values, which another replica has sent or which were read back from this replica's own disk. */
 export function onLearned(
   p: PaxosState,
   entries: readonly ChosenEntry[],
@@ -111,8 +122,8 @@ export function onLearned(
   const before = p.learner.chosenUpTo;
   for (const { slot, value } of entries) {
     if (p.learner.isChosen(slot)) continue;
-    // If a proposal of this leader has lost, the leader's commit index would make its followers learn the wrong value.
-    // So the leader must step down (P6).
+    // This leader has proposed another value here, and its followers may have voted for it. Once its commit index
+    // passed the slot, they would take that value for the chosen one. So the leader steps down first (P6).
     const proposal = p.proposer.inFlight.get(slot);
     if (proposal !== undefined && !sameValue(proposal.value, value)) stepDown(p, now, "soon");
     const vote = p.acceptor.votes.get(slot);
@@ -127,7 +138,7 @@ export function onLearned(
   if (p.learner.chosenUpTo > before && p.catchUp.isBehind(p.learner.chosenUpTo)) p.catchUp.askAt = now;
 }
 
-/** At the end of every turn: writes `chosenUpTo` to the log, so that a restart need not learn it all again (L5). */
+/** At the end of every turn: writes `chosenUpTo` to disk, so that a restart need not learn it all again (L5). */
 export function recordChosen(p: PaxosState, out: Outbox): void {
   const { chosenUpTo } = p.learner;
   if (chosenUpTo <= p.durability.recordedUpTo) return;

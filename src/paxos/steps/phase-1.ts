@@ -1,7 +1,9 @@
 // Phase 1 of Multi-Paxos: becoming the leader. A candidate takes a new ballot, and asks the acceptors to promise that
-// they will reject all lower ballots. Each promise also reports the acceptor's votes. Once a quorum has promised, the
-// candidate knows every value that may already be chosen, and leads. One `prepare` covers all slots from some slot on,
-// so phase 1 runs once for a ballot, and not once for each command (S8). Source: "Paxos Made Simple", section 3.
+// they will reject all lower ballots. Each promise also reports what its acceptor knows: the slots up to its
+// `chosenUpTo` are chosen, and these are its votes in the later slots. Once a quorum has promised, the candidate leads.
+//
+// One `prepare` asks about all slots from some slot on. So phase 1 runs once for a ballot, and not once for each
+// command (S8). Source: "Paxos Made Simple", section 3.
 import { assert } from "../../base/assert.js";
 import * as flowControl from "../extensions/flow-control/hooks.js";
 import * as heartbeats from "../extensions/heartbeats/hooks.js";
@@ -19,11 +21,12 @@ import {
 } from "../terms/ballot.js";
 import type { PrepareMessage, PromiseMessage, RejectMessage } from "../terms/message.js";
 import type { Outbox } from "../terms/outbox.js";
+import { catchUpFrom } from "./learn.js";
 import { saveHigherPromise, stepDown } from "./step-down.js";
 
 /**
- * Phase 1a, at the candidate: takes a ballot above every ballot that it has seen, and prepares it for all slots that it
- * does not know to be chosen (P2). `released` serves only leases: it names a ballot whose lease is over (R5).
+ * Phase 1a, at the candidate. The election calls this when no leader is heard. The candidate takes a ballot above every
+ * ballot that it has seen, and prepares it for all slots above its `chosenUpTo` (P2). Only leases use `released`.
  */
 export function startPrepare(p: PaxosState, now: number, out: Outbox, released: Ballot = NO_BALLOT): void {
   if (p.proposer.phase !== "idle") stepDown(p, now, "later");
@@ -31,7 +34,8 @@ export function startPrepare(p: PaxosState, now: number, out: Outbox, released: 
   const ballot = ballotAbove(highest, p.self);
   // The candidate is an acceptor too, and promises its own ballot first. `prepare` waits until that promise is on disk,
   // so the candidate cannot take the same ballot again after a crash, and propose other values with it (P1).
-  assert(p.acceptor.prepare(ballot), "this replica's ballot is above every promise it has made");
+  const hasPromised = p.acceptor.prepare(ballot);
+  assert(hasPromised, "this replica's ballot is above every promise it has made");
   out.promise = ballot;
   p.election.beginCandidacy(ballot);
   p.proposer.prepare(ballot, p.learner.chosenUpTo + 1, out.turn, now);
@@ -48,13 +52,15 @@ export function sendPrepare(p: PaxosState, to: readonly ReplicaId[], now: number
 
 /** Phase 1b, at an acceptor: promises the ballot and reports its votes, unless it has promised a higher one (A1). */
 export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now: number, out: Outbox): void {
+  // Only the owner of a ballot may use it.
   if (replicaOf(m.ballot) !== from) return;
   p.election.see(m.ballot);
   // Ignoring a prepare is always safe. An acceptor does so while another leader holds its lease; the candidate retries
   // (R3).
   if (!leases.admitPrepare(p, m, now)) return;
   const before = p.acceptor.promised;
-  if (!p.acceptor.prepare(m.ballot)) {
+  const hasPromised = p.acceptor.prepare(m.ballot);
+  if (!hasPromised) {
     out.send([from], { kind: "reject", ballot: m.ballot, promised: p.acceptor.promised });
     return;
   }
@@ -70,22 +76,25 @@ export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now
   for (const part of parts) out.sendAfterSync([from], part);
 }
 
-/** This replica's promise for `ballot`, with its votes from `fromSlot` on. It has several parts if it is long (S9). */
+/**
+ * This replica's promise for `ballot`, with its votes from `fromSlot` on. A long promise is split into several
+ * messages, each for a range of slots (S9).
+ */
 function promiseOf(p: PaxosState, ballot: Ballot, fromSlot: Slot): PromiseMessage[] {
-  const { chosenUpTo, compactedUpTo, above } = p.learner;
-  return p.acceptor.promiseParts(ballot, fromSlot, chosenUpTo, compactedUpTo, above, p.sizes);
+  const { chosenUpTo, compactedUpTo, above: chosenAfterGap } = p.learner;
+  return p.acceptor.promiseParts(ballot, fromSlot, chosenUpTo, compactedUpTo, chosenAfterGap, p.sizes);
 }
 
-/** At the candidate: collects a promise. One that arrives when this replica already leads still counts (P3). */
+/** At the candidate: collects a promise. A leader still collects them, in case some slot lacks a quorum (P3). */
 export function onPromise(p: PaxosState, from: ReplicaId, m: PromiseMessage, now: number, out: Outbox): void {
   if (p.proposer.phase === "idle" || m.ballot !== p.proposer.ballot) return;
   p.proposer.phaseOne.add(from, m);
-  // A promise leaves out the slots that its sender knows to be chosen. This replica fetches their values (L4).
-  p.catchUp.hear(from, m.chosenUpTo, p.learner.chosenUpTo, now);
+  // A promise has no values for the slots that it reports as chosen. If this replica lacks them, it asks now (L4).
+  catchUpFrom(p, from, m.chosenUpTo, now);
   leadIfPromised(p, now, out);
 }
 
-/** Everything up to `turn` is on disk. The candidate's own promise counts from then on, like any other (P1). */
+/** The writes of all turns up to `turn` are on disk. From then on, the candidate's own promise counts (P1). */
 export function countOwnPromise(p: PaxosState, turn: number, now: number, out: Outbox): void {
   const { phase, promiseTurn, ballot, firstSlot, phaseOne } = p.proposer;
   if (phase !== "preparing" || promiseTurn > turn || p.acceptor.promised !== ballot) return;
@@ -94,8 +103,8 @@ export function countOwnPromise(p: PaxosState, turn: number, now: number, out: O
 }
 
 /**
- * The candidate becomes the leader once the promises of a quorum reach to the end of the log, which `LAST_SLOT` stands
- * for. It proposes at the end of this turn, in `proposeWaiting`.
+ * `LAST_SLOT` stands for infinity. So the candidate leads once a quorum has promised for the endless range of unused
+ * slots. Phase 2 then checks each earlier slot by itself, beginning at the end of this turn (`proposeWaiting`).
  */
 function leadIfPromised(p: PaxosState, now: number, out: Outbox): void {
   const { proposer } = p;
@@ -112,17 +121,17 @@ function leadIfPromised(p: PaxosState, now: number, out: Outbox): void {
 export function onReject(p: PaxosState, m: RejectMessage, now: number): void {
   p.election.see(m.promised);
   if (p.proposer.phase === "idle" || m.ballot !== p.proposer.ballot || m.promised <= m.ballot) return;
-  // A leader may have been rejected for a candidate that has failed since, so it runs again soon. A candidate waits
-  // longer, or two candidates would keep outbidding each other.
+  // The higher ballot may belong to a candidate that has died since, so a rejected leader retries soon. A rejected
+  // candidate waits longer, or two candidates would keep outbidding each other.
   stepDown(p, now, p.proposer.phase === "leading" ? "soon" : "later");
 }
 
-/** The leader lacks promises for `slot`, perhaps because a message was lost. It asks again from time to time (P3). */
+/** Too few promises say anything about `slot`, perhaps because a message was lost. So the leader asks again (P3). */
 export function prepareAgain(p: PaxosState, slot: Slot, now: number, out: Outbox): void {
   if (now - p.proposer.preparedAt >= 4 * p.heartbeatMs) prepareMissing(p, slot, now, out);
 }
 
-/** Sends `prepare` to the connected voters whose promises do not cover `slot`. Returns whether there were any. */
+/** Sends `prepare` to the connected acceptors that have not reported on `slot`. Returns whether there were any. */
 export function prepareMissing(p: PaxosState, slot: Slot, now: number, out: Outbox): boolean {
   const { proposer, election } = p;
   const missing = p.others.filter(

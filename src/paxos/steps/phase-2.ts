@@ -16,6 +16,9 @@ import { advance, markChosen, onCommitIndex } from "./learn.js";
 import { prepareAgain } from "./phase-1.js";
 import { saveHigherPromise } from "./step-down.js";
 
+/** For a value with no commands that another replica has forwarded, and waits for. */
+const NO_CALLERS: readonly Caller[] = [];
+
 /** Phase 2a, at the leader, at the end of every turn: proposes all that may be proposed now, and sends it. */
 export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
   if (!p.isLeading) return;
@@ -31,35 +34,34 @@ export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
 }
 
 /**
- * Completes the slots that earlier leaders have left open, up to the last slot that any promise reports (P3).
- *
- * If the promises report votes for a slot, the vote with the highest ballot may have been chosen, so the leader must
- * propose that value again. If a quorum reports no vote, nothing is chosen there, because any two quorums share an
- * acceptor. The slot is a gap. Later slots cannot be executed before it, so the leader fills it with a no-op (S7).
+ * Completes the slots that earlier leaders have left open, up to the last slot that any promise reports (P3). In a slot
+ * with votes, the leader proposes the value of the highest vote again, because it may be chosen. A slot without any
+ * vote is a gap. Later slots cannot be executed before it, so the leader fills it with a no-op (S7).
  */
 function recover(p: PaxosState, proposals: Proposal[], now: number, out: Outbox): void {
   const { learner, proposer, memberships } = p;
   const { chosenUpTo } = learner;
-  let firstUncovered: Slot = 0;
+  let firstUncovered: Slot | null = null;
   for (let slot = chosenUpTo + 1; slot <= proposer.phaseOne.recoverUpTo; slot += 1) {
-    // The voters of a slot are known only within alpha slots of `chosenUpTo`. A later turn goes on from here (P5).
+    // As in the paper, a change of the acceptors that is chosen in slot i applies from slot i + alpha on. So the leader
+    // stays within alpha slots of `chosenUpTo`, where it knows the acceptors. A later turn goes on from here (P5).
     if (!memberships.mayPropose(slot, chosenUpTo)) break;
     if (proposer.inFlight.has(slot) || learner.isChosen(slot) || awaitsChosenValue(p, slot, now)) continue;
-    // This is the value of the highest vote, or a no-op for a gap; undefined if too few promises cover the slot.
-    const value = proposer.recovered(slot, memberships, chosenUpTo);
+    const value = proposer.phaseOne.valueToPropose(slot, memberships.of(slot, chosenUpTo));
     if (value === undefined) {
-      if (firstUncovered === 0) firstUncovered = slot;
+      firstUncovered ??= slot;
       continue;
     }
     if (!flowControl.hasRoom(p, slot, value.length)) break;
-    proposals.push(propose(p, slot, value, [], now, out));
+    proposals.push(propose(p, slot, value, NO_CALLERS, now, out));
   }
-  if (firstUncovered !== 0) prepareAgain(p, firstUncovered, now, out);
+  if (firstUncovered !== null) prepareAgain(p, firstUncovered, now, out);
 }
 
 /**
- * Whether a promise has said that `slot` is chosen, and the leader still expects to fetch its value (L4). It waits for
- * an election timeout at most, because the only replica that knows the value may have died (F21).
+ * Whether a promise has reported `slot` as chosen, and the leader still expects to fetch its value (L4). Waiting only
+ * saves work, so it ends after an election timeout: the only replica with the value may have died (F21). The leader
+ * then recovers the slot like any other, from a quorum that still has its votes there.
  */
 function awaitsChosenValue(p: PaxosState, slot: Slot, now: number): boolean {
   const { phaseOne, startedAt } = p.proposer;
@@ -72,11 +74,12 @@ function proposeNew(p: PaxosState, proposals: Proposal[], now: number, out: Outb
   const { proposer } = p;
   while (proposer.isWaiting || reconfiguration.isUnderWay(p)) {
     const slot = freeSlot(p);
-    if (slot === 0) return;
-    const special = reconfiguration.takeValue(p, slot);
-    if (special !== null) {
-      proposals.push(propose(p, slot, special, [], now, out));
+    if (slot === null) return;
+    const membershipValue = reconfiguration.takeValue(p, slot);
+    if (membershipValue !== null) {
+      proposals.push(propose(p, slot, membershipValue, NO_CALLERS, now, out));
     } else if (proposer.isWaiting) {
+      // The commands that wait in the queue share one slot.
       const { value, callers } = proposer.takeBatch(p.self, p.sizes);
       proposals.push(propose(p, slot, value, callers, now, out));
     } else {
@@ -85,16 +88,16 @@ function proposeNew(p: PaxosState, proposals: Proposal[], now: number, out: Outb
   }
 }
 
-/** The slot for the next new value; 0 if the leader may not propose one yet (P4, P5). */
-function freeSlot(p: PaxosState): Slot {
+/** The slot for the next new value; null if the leader may not propose one yet (P4, P5). */
+function freeSlot(p: PaxosState): Slot | null {
   const { learner, proposer, memberships } = p;
   let slot = proposer.freeFrom(learner.chosenUpTo);
-  // A higher ballot may have got a value chosen here. If this leader proposed another value, and then announced the
-  // slot as chosen, its followers would take its own value for the chosen one (L2).
+  // A leader that has been replaced may have learned of slots that its successor got chosen. It must not propose
+  // another value there, or its followers would learn that wrong value (`onCommitIndex` in learn.ts says why; L2).
   while (learner.isChosen(slot)) slot += 1;
-  if (!memberships.mayPropose(slot, learner.chosenUpTo)) return 0;
-  if (!flowControl.hasRoom(p, slot, proposer.nextBytes)) return 0;
-  return proposer.mayProposeNew(slot, memberships, learner.chosenUpTo) ? slot : 0;
+  if (!memberships.mayPropose(slot, learner.chosenUpTo)) return null;
+  if (!flowControl.hasRoom(p, slot, proposer.nextBytes)) return null;
+  return proposer.mayProposeNew(slot, memberships, learner.chosenUpTo) ? slot : null;
 }
 
 /** Opens a proposal. The leader is an acceptor too, so it votes, and writes its vote while `accept` travels (P8). */
@@ -109,6 +112,7 @@ function propose(
   const { ballot } = p.proposer;
   p.proposer.propose(slot, value, callers, out.turn, now);
   flowControl.noteProposal(p, slot, value, out.turn, now);
+  // This vote needs no check: if the leader's acceptor had promised a higher ballot, it would no longer lead.
   p.acceptor.vote(slot, ballot, value);
   out.records.push({ kind: "accepted", slot, ballot, value });
   return p.proposer.inFlight.get(slot)!;
@@ -144,24 +148,26 @@ export function sendAccepts(
 export function onAccept(p: PaxosState, from: ReplicaId, m: AcceptMessage, now: number, out: Outbox): void {
   if (replicaOf(m.ballot) !== from) return;
   if (leases.isBarred(p, m.ballot, now)) return;
+  // To accept at a ballot is also to promise it, so `admits` may raise the promise (A3).
   const before = p.acceptor.promised;
   if (!p.acceptor.admits(m.ballot)) {
     out.send([from], { kind: "reject", ballot: m.ballot, promised: p.acceptor.promised });
     return;
   }
-  // An acceptor that has missed the prepare promises the ballot now, by accepting it (A3).
   if (p.acceptor.promised !== before) saveHigherPromise(p, now, out);
   p.election.hear(from, m.ballot);
   const lastSlot = m.firstSlot + m.values.length - 1;
   for (let slot = m.firstSlot; slot <= lastSlot; slot += 1) {
-    // A chosen value never changes, so such a slot is acknowledged without a new vote (F1).
+    // A new vote must not replace a chosen value on disk, so such a slot is only acknowledged. That is safe: a leader
+    // with another value has a lower ballot than the chosen value had, and can never get a quorum there (F1).
     if (p.learner.isChosen(slot)) continue;
     const value = m.values[slot - m.firstSlot]!;
     const isNew = p.acceptor.vote(slot, m.ballot, value);
     if (isNew) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });
   }
   onCommitIndex(p, from, m, now, out);
-  // The answer acknowledges all slots up to `upTo`. If an earlier accept is missing, it lists the votes after that gap.
+  // In every slot up to `upTo`, this replica has voted at this ballot or knows the chosen value. If it has missed an
+  // earlier accept, `upTo` ends before the slots of this message, and `slots` lists those.
   const upTo = p.contiguousAt(m.ballot);
   const slots: Slot[] = [];
   for (let slot = Math.max(upTo + 1, m.firstSlot); slot <= lastSlot; slot += 1) slots.push(slot);
@@ -185,7 +191,7 @@ export function onAccepted(
   advance(p, out);
 }
 
-/** Everything up to `turn` is on disk. The leader's own votes count from then on, like any others (P8). */
+/** The writes of all turns up to `turn` are on disk. From then on, the leader's own votes count (P8). */
 export function countOwnVotes(p: PaxosState, turn: number, now: number, out: Outbox): void {
   if (!p.isLeading) return;
   flowControl.noteSynced(p, turn, now);

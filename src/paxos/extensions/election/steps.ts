@@ -1,6 +1,7 @@
 // The timers of a replica, and the pre-vote with which it decides whether to run for leader. The messages of a pre-vote
 // are called `canvass` and `canvassReply`.
 import type { PaxosState } from "../../state.js";
+import { catchUpFrom } from "../../steps/learn.js";
 import { sendPrepare, startPrepare } from "../../steps/phase-1.js";
 import { stepDown } from "../../steps/step-down.js";
 import { NO_BALLOT, type ReplicaId } from "../../terms/ballot.js";
@@ -128,12 +129,12 @@ export function onPreVote(p: PaxosState, from: ReplicaId, m: CanvassMessage, now
     leader: leads ? p.self : hears ? p.election.leader : 0,
   });
   if (willing && p.proposer.phase === "idle") p.election.yield(now);
-  p.catchUp.hear(from, m.chosenUpTo, p.learner.chosenUpTo, now + p.heartbeatMs);
+  catchUpFrom(p, from, m.chosenUpTo, now + p.heartbeatMs);
 }
 
 /** Counts an answer. If it completes a quorum, `tick` prepares a ballot at the end of this turn. */
 export function onPreVoteReply(p: PaxosState, from: ReplicaId, m: CanvassReplyMessage, now: number): void {
-  p.catchUp.hear(from, m.chosenUpTo, p.learner.chosenUpTo, now);
+  catchUpFrom(p, from, m.chosenUpTo, now);
   if (p.proposer.phase !== "idle") return;
   if (p.isVoter) p.election.answer(from, m, now, p.membership);
   else p.election.route(from, m.leader, now, p.membership);
