@@ -35,7 +35,7 @@ export class Paxos {
     return this.state.election.reportedLeader;
   }
 
-  /** Where messages for another leader go: to itself, or to a replica that hears it (E5); 0 if nowhere. */
+  /** Where messages for another leader go: to that leader, or to a replica that hears it (E5); 0 if nowhere. */
   get way(): ReplicaId {
     return this.state.election.way;
   }

@@ -1,5 +1,5 @@
-// The state of one replica, which is proposer, acceptor and learner at once (S12). Each role and each extension has
-// a class of its own that knows nothing of the others. The functions that combine them take this state as `p`.
+// The state of one replica, which is proposer, acceptor and learner at once (S12). Each role and most extensions keep
+// their data in a class of their own. The functions that combine them take this state as `p`.
 import { Damage } from "./extensions/damage/state.js";
 import { DiskSpace } from "./extensions/disk-space/state.js";
 import { Digests } from "./extensions/divergence/state.js";
@@ -61,6 +61,7 @@ export interface CoreOptions extends PaxosOptions {
 }
 
 export class PaxosState {
+  /** This replica's id. */
   readonly self: ReplicaId;
   /** Who votes on which slot. It includes every change of the membership that is chosen up to `chosenUpTo`. */
   memberships: Memberships;
@@ -112,14 +113,16 @@ export class PaxosState {
   readonly witness: Witness;
   /** What this replica knows and has reported about damaged logs. */
   readonly damage: Damage;
-  /** Whether this replica's disk is full, or those of too many replicas. */
+  /** Whether this replica's disk is full, and whether too few replicas have space for a quorum. */
   readonly diskSpace: DiskSpace;
   /** The state checksums of all replicas, and whether this replica's state is wrong. */
   readonly digests: Digests;
 
-  /** Caches `others`: it is `otherVoters` while the current and the newest voters are `othersOf` and `othersNext`. */
+  /** Caches `others`. */
   otherVoters: readonly ReplicaId[] = [];
+  /** The current voters from which `otherVoters` was computed; null before the first time. */
   othersOf: readonly ReplicaId[] | null = null;
+  /** The newest voters from which it was computed. */
   othersNext: readonly ReplicaId[] | null = null;
 
   constructor(options: CoreOptions) {

@@ -1,5 +1,5 @@
-// The end of a turn. Events only change the state and answer messages. Whatever a replica does of its own accord
-// happens here, once for all the events of a turn, so that many commands share one slot, one message and one sync.
+// The end of a turn. Timers, proposals and requests to the leader wait until here, and run once for all the events of a
+// turn, so that many commands share one slot, one message and one sync.
 import { assert } from "../base/assert.js";
 import * as lostSlots from "./extensions/damage/lost-slot-steps.js";
 import * as diskSpace from "./extensions/disk-space/steps.js";
@@ -50,7 +50,6 @@ function propose(p: PaxosState, now: number, out: Outbox): void {
   proposeWaiting(p, now, out);
   reconfiguration.prepareNewVoters(p, now, out);
   flowControl.resend(p, now, out);
-  // A slot can count as lost only after the recovery has had its chance to propose there.
   lostSlots.report(p, now, out);
 }
 
@@ -59,7 +58,7 @@ function answer(p: PaxosState, now: number, out: Outbox): void {
   leases.answerReads(p, now, out);
   reads.startRound(p, now, out);
   forwarding.notifyCallers(p, out);
-  // Accepts and heartbeats carry the commit index. After all of them, it is known whether it needs its own message.
+  // This follows all accepts and heartbeats, because they may have carried the commit index already.
   heartbeats.announceCommitIndex(p, now, out);
   askForMissing(p, now, out);
 }
@@ -71,7 +70,7 @@ function record(p: PaxosState, now: number, out: Outbox): void {
   election.reportLeader(p, now, out);
 }
 
-/** When the next turn is due if no event comes: the earliest time at which a step above has something to do. */
+/** When the next turn is due if no event comes. Longer timeouts are checked in whichever turn comes next. */
 export function deadlineOf(p: PaxosState, now: number): number {
   let deadline = election.nextTickAt(p, now);
   if (p.proposer.phase === "leading") deadline = Math.min(deadline, p.heartbeats.announceAt);

@@ -5,6 +5,7 @@ const TERMS = "src/paxos/terms/lease-terms.ts";
 const LEASE = "src/paxos/extensions/leases/state.ts";
 const PATH = "src/library/replica/engine/command-path.ts";
 const LEASE_STEPS = "src/paxos/extensions/leases/steps.ts";
+const HEARTBEAT_STEPS = "src/paxos/extensions/heartbeats/steps.ts";
 const LEASE_HOOKS = "src/paxos/extensions/leases/hooks.ts";
 /** For races that the simulator reaches too rarely. */
 const tests = "test/traps/leader-leases.test.ts";
@@ -46,9 +47,10 @@ const SIMULATED: readonly Mutant[] = [
   {
     name: "F19 arrival",
     what: "a lease runs from when the grant arrives",
-    file: LEASE_STEPS,
-    find: "p.lease.add(from, m.leaseUntil)",
-    replace: "p.lease.add(from, p.lease.terms ? now + p.lease.terms.ms * (1 - p.lease.terms.drift) : 0)",
+    file: HEARTBEAT_STEPS,
+    find: "countGrant(p, from, m);",
+    replace:
+      "countGrant(p, from, m.leaseUntil === undefined ? m : { ...m, leaseUntil: p.lease.terms ? now + p.lease.terms.ms * (1 - p.lease.terms.drift) : 0 });",
     caughtBy: { search: "leases", check: "linearizableRead" },
   },
   {
@@ -206,7 +208,7 @@ const SCRIPTED: readonly Mutant[] = [
   {
     name: "R5 silent",
     what: "a replica acknowledges a leader for which it cannot vote",
-    file: "src/paxos/extensions/heartbeats/steps.ts",
+    file: HEARTBEAT_STEPS,
     find: "if (isBarred(p, m.ballot, now))",
     replace: "if (false)",
     caughtBy: { tests },

@@ -14,7 +14,7 @@ export class Acceptor {
   /** The latest vote in each slot above `chosenUpTo`. No vote has a higher ballot than `promised`. */
   votes = new Map<Slot, Accepted>();
 
-  // For damaged logs (extensions/damage). On a sound disk, `faulty` is empty.
+  // For damaged logs (extensions/damage). `faulty` is normally empty.
 
   /** Ranges of slots whose records are unreadable, so that a vote there may be lost (A4). Disjoint and ascending. */
   faulty: Faulty[];
@@ -41,8 +41,8 @@ export class Acceptor {
   }
 
   /**
-   * Returns whether this acceptor may vote at `ballot`. If so, it also promises `ballot`. Otherwise a late `accept` at
-   * a lower ballot could replace its vote (A2, A3).
+   * Returns whether this acceptor may vote at `ballot`. If so, it also promises `ballot`. Without that promise, a late
+   * `accept` at a lower ballot could replace its vote (A2, A3).
    */
   admits(ballot: Ballot): boolean {
     if (!mayAccept(this.promised, ballot)) return false;
@@ -116,7 +116,7 @@ export class Acceptor {
     return new Acceptor(this.promised, [...this.votes.values()], this.faulty, this.foundPromise);
   }
 
-  // The rest of this file is for damaged logs (extensions/damage). It stands here because safety depends on it: a
+  // The rest of this class is for damaged logs (extensions/damage). It stands here because safety depends on it: a
   // promise must never report a lost vote as no vote (A4).
 
   isFaulty(slot: Slot): boolean {
@@ -129,7 +129,7 @@ export class Acceptor {
     return this.isFaulty(LAST_SLOT);
   }
 
-  /** Repairs a faulty slot. The caller has its chosen value or a new vote, and either replaces the lost vote (A4). */
+  /** Repairs a faulty slot. The caller has its chosen value or a new vote. Either one replaces the lost vote (A4). */
   heal(slot: Slot): void {
     for (let i = 0; i < this.faulty.length; i += 1) {
       const range = this.faulty[i]!;
@@ -142,7 +142,9 @@ export class Acceptor {
     }
   }
 
-  /** A leader has ruled out that lost votes in the slots above `above` matter, so those slots are sound again (A8). */
+  /**
+   * A leader has shown that lost votes in the slots above `above` do not matter, so those slots are sound again (A8).
+   */
   voidAbove(above: Slot): void {
     const left: Faulty[] = [];
     for (const { from, to, ballot } of this.faulty) {
@@ -162,8 +164,8 @@ function votesToReport(
   const votes = [...acceptor.votes.values()].filter((vote) => !acceptor.isFaulty(vote.slot));
   // A replica may know that a slot is chosen and no longer have its vote: the vote was lost and the chosen value has
   // repaired the slot, or the log listed the slot as chosen after a gap. To leave the slot out would claim that it has
-  // never voted there (A4). So it reports the chosen value as a vote at the promised ballot. That is safe, because no
-  // other value can be proposed at that ballot.
+  // never voted there (A4). So it reports the chosen value as a vote at the promised ballot. That is safe, because it
+  // is always safe to propose the chosen value.
   for (const [slot, value] of chosen) if (!acceptor.votes.has(slot)) votes.push({ slot, ballot, value });
   return votes.filter(({ slot }) => slot >= first).sort((a, b) => a.slot - b.slot);
 }

@@ -14,23 +14,27 @@ import { highestVote } from "./acceptor-rules.js";
 /** What one acceptor has reported so far. The parts of its promise may come from different transmissions (F8). */
 interface Report {
   readonly replica: ReplicaId;
-  /** The ranges of slots that its parts describe. They leave out the slots that the acceptor reports as chosen. */
+  /**
+   * The ranges of slots for which it has given its vote, or has said that it has none. They leave out the slots that
+   * the acceptor reports as chosen.
+   */
   readonly spoken: { readonly from: Slot; readonly to: Slot }[];
   /** Its votes in those ranges, by slot. */
   readonly accepted: Map<Slot, Accepted>;
-  /** The slots in those ranges whose records it cannot read (A4). */
+  /** Normally empty: the slots in those ranges whose records it cannot read, because its disk is damaged (A4). */
   readonly faulty: Faulty[];
 }
 
 export class PhaseOne {
+  /** The ballot that all these promises are for. */
   readonly ballot: Ballot;
   /** One report for each replica that has promised. Reports are added and grow, but are never removed. */
   reports: Report[] = [];
-  /** The highest slot for which any promise reports a vote or damage, not counting a lost log tail; 0 if none. */
+  /** The highest slot for which any promise reports a vote, or a damaged record that may be one; 0 if none. */
   highestReported: Slot = 0;
   /** The highest `chosenUpTo` in any promise. All slots up to it are chosen, but their values may be missing here. */
   chosenUpTo: Slot = 0;
-  /** The replica that has reported that `chosenUpTo`, and so has the values; 0 if none has. */
+  /** The replica that has reported that `chosenUpTo`; 0 if none has. */
   chosenBy: ReplicaId = 0;
 
   constructor(ballot: Ballot) {
@@ -74,10 +78,10 @@ export class PhaseOne {
    * The value that the leader must propose in `slot`; undefined if it may propose nothing, because no quorum covers the
    * slot yet. `membership` has the acceptors of that slot.
    *
-   * Any two quorums share an acceptor. So if a value was chosen at a lower ballot, some covering promise reports a vote
-   * for it, and the vote with the highest ballot has that value (S2). If no covering promise reports a vote, no value
-   * was chosen at a lower ballot, and the promises ensure that none will be. Then any value is safe, and the leader
-   * takes a no-op (S7).
+   * Every phase-1 quorum shares an acceptor with every phase-2 quorum, as any two majorities do. So if a value was
+   * chosen at a lower ballot, some covering promise reports a vote for it, and the vote with the highest ballot has
+   * that value (S2). If no covering promise reports a vote, no value was chosen at a lower ballot, and the promises
+   * ensure that none will be. Then any value is safe, and the leader takes a no-op (S7).
    */
   valueToPropose(slot: Slot, membership: Membership): Value | undefined {
     if (!this.isCovered(slot, membership)) return undefined;
@@ -114,6 +118,20 @@ export class PhaseOne {
     return report !== undefined && this.#covers(report, slot);
   }
 
+  #covers(report: Report, slot: Slot): boolean {
+    if (!describes(report, slot)) return false;
+    // `faulty` is normally empty. A slot whose record is damaged may have had a vote, so it is not covered (A4).
+    for (const range of report.faulty) {
+      if (slot < range.from || slot > range.to) continue;
+      // A lost vote does not matter if another acceptor reports a vote with a ballot that is at least as high. That can
+      // be decided only if the ballot of the lost vote is known (F22).
+      if (range.ballot === 0) return false;
+      const vote = this.#voteAt(slot);
+      if (vote === null || vote.ballot < range.ballot) return false;
+    }
+    return true;
+  }
+
   copy(): PhaseOne {
     const copy = new PhaseOne(this.ballot);
     copy.reports = this.reports.map((report) => ({
@@ -128,21 +146,7 @@ export class PhaseOne {
     return copy;
   }
 
-  // The rest of this class is for damaged logs (extensions/damage), and a first reading can end here. On sound disks,
-  // a report covers a slot if one of its `spoken` ranges includes it.
-
-  #covers(report: Report, slot: Slot): boolean {
-    if (!describes(report, slot)) return false;
-    for (const range of report.faulty) {
-      if (slot < range.from || slot > range.to) continue;
-      // A lost vote does not matter if another acceptor reports a vote with a ballot that is at least as high. That can
-      // be decided only if the ballot of the lost vote is known (F22).
-      if (range.ballot === 0) return false;
-      const vote = this.#voteAt(slot);
-      if (vote === null || vote.ballot < range.ballot) return false;
-    }
-    return true;
-  }
+  // The rest of this class is for damaged logs (extensions/damage), and a first reading can end here.
 
   /** Whether the promise of `replica` says anything about `slot`, even if only that it is damaged. */
   hasSpoken(replica: ReplicaId, slot: Slot): boolean {

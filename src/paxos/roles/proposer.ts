@@ -62,8 +62,9 @@ export class Proposer {
   inFlight = new Map<Slot, Proposal>();
   /** The total length of the values in `inFlight`. */
   inFlightBytes = 0;
-  /** The queue of commands, oldest first. Only the entries from index `waitingFrom` on still wait. */
+  /** The queue of commands, oldest first. */
   waiting: Waiting[] = [];
+  /** The index of the first entry of `waiting` that still waits. The entries before it are proposed. */
   waitingFrom = 0;
   /** The total size of the commands that still wait. */
   waitingBytes = 0;

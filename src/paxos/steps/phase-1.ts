@@ -32,8 +32,9 @@ export function startPrepare(p: PaxosState, now: number, out: Outbox, released: 
   if (p.proposer.phase !== "idle") stepDown(p, now, "later");
   const highest = Math.max(p.election.highestSeen, p.acceptor.promised, p.proposer.ballot);
   const ballot = ballotAbove(highest, p.self);
-  // The candidate is an acceptor too, and promises its own ballot first. `prepare` waits until that promise is on disk,
-  // so the candidate cannot take the same ballot again after a crash, and propose other values with it (P1).
+  // The candidate is an acceptor too, and promises its own ballot first. The `prepare` message is sent only once that
+  // promise is on disk, so the candidate cannot take the same ballot again after a crash, and propose other values with
+  // it (P1).
   const hasPromised = p.acceptor.prepare(ballot);
   assert(hasPromised, "this replica's ballot is above every promise it has made");
   out.promise = ballot;
@@ -55,8 +56,8 @@ export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now
   // Only the owner of a ballot may use it.
   if (replicaOf(m.ballot) !== from) return;
   p.election.see(m.ballot);
-  // Ignoring a prepare is always safe. An acceptor does so while another leader holds its lease; the candidate retries
-  // (R3).
+  // Ignoring a prepare is always safe. An acceptor does so while it has granted a lease to another leader; the
+  // candidate retries (R3).
   if (!leases.admitPrepare(p, m, now)) return;
   const before = p.acceptor.promised;
   const hasPromised = p.acceptor.prepare(m.ballot);
@@ -77,7 +78,8 @@ export function onPrepare(p: PaxosState, from: ReplicaId, m: PrepareMessage, now
 }
 
 /**
- * This replica's promise for `ballot`, with its votes from `fromSlot` on. A long promise is split into several
+ * This replica's promise for `ballot`, with its votes from `fromSlot` on. A value that it knows to be chosen above
+ * `chosenUpTo` is reported as a vote too, so that slot never looks empty. A long promise is split into several
  * messages, each for a range of slots (S9).
  */
 function promiseOf(p: PaxosState, ballot: Ballot, fromSlot: Slot): PromiseMessage[] {
@@ -103,8 +105,9 @@ export function countOwnPromise(p: PaxosState, turn: number, now: number, out: O
 }
 
 /**
- * `LAST_SLOT` stands for infinity. So the candidate leads once a quorum has promised for the endless range of unused
- * slots. Phase 2 then checks each earlier slot by itself, beginning at the end of this turn (`proposeWaiting`).
+ * The candidate leads once a quorum has reported on all slots from some slot on; `LAST_SLOT` stands for infinity. An
+ * earlier slot may still lack a quorum, if a promise reports it as chosen or a part is missing. So phase 2 checks each
+ * of those slots, beginning at the end of this turn (`recover`).
  */
 function leadIfPromised(p: PaxosState, now: number, out: Outbox): void {
   const { proposer } = p;
@@ -117,7 +120,7 @@ function leadIfPromised(p: PaxosState, now: number, out: Outbox): void {
   heartbeats.start(p, now, out);
 }
 
-/** An acceptor has promised a higher ballot, so this ballot may never get a quorum again, and is given up (P6, S11). */
+/** An acceptor has promised a higher ballot, so this ballot might not get a quorum again, and is given up (P6, S11). */
 export function onReject(p: PaxosState, m: RejectMessage, now: number): void {
   p.election.see(m.promised);
   if (p.proposer.phase === "idle" || m.ballot !== p.proposer.ballot || m.promised <= m.ballot) return;

@@ -16,7 +16,7 @@ import { advance, markChosen, onCommitIndex } from "./learn.js";
 import { prepareAgain } from "./phase-1.js";
 import { saveHigherPromise } from "./step-down.js";
 
-/** For a value with no commands that another replica has forwarded, and waits for. */
+/** A caller is a replica that has forwarded a command and awaits its result. Recovered values have no callers. */
 const NO_CALLERS: readonly Caller[] = [];
 
 /** Phase 2a, at the leader, at the end of every turn: proposes all that may be proposed now, and sends it. */
@@ -35,8 +35,9 @@ export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
 
 /**
  * Completes the slots that earlier leaders have left open, up to the last slot that any promise reports (P3). In a slot
- * with votes, the leader proposes the value of the highest vote again, because it may be chosen. A slot without any
- * vote is a gap. Later slots cannot be executed before it, so the leader fills it with a no-op (S7).
+ * with votes, the leader proposes the value of the highest vote again, because it may be chosen. A slot that a quorum
+ * covers without reporting a vote is a gap. Later slots cannot be executed before it, so the leader fills it with a
+ * no-op (S7).
  */
 function recover(p: PaxosState, proposals: Proposal[], now: number, out: Outbox): void {
   const { learner, proposer, memberships } = p;
@@ -46,7 +47,9 @@ function recover(p: PaxosState, proposals: Proposal[], now: number, out: Outbox)
     // As in the paper, a change of the acceptors that is chosen in slot i applies from slot i + alpha on. So the leader
     // stays within alpha slots of `chosenUpTo`, where it knows the acceptors. A later turn goes on from here (P5).
     if (!memberships.mayPropose(slot, chosenUpTo)) break;
-    if (proposer.inFlight.has(slot) || learner.isChosen(slot) || awaitsChosenValue(p, slot, now)) continue;
+    // A slot gets one value at a ballot. A late promise does not change it, since the first quorum has made it safe.
+    if (proposer.inFlight.has(slot)) continue;
+    if (learner.isChosen(slot) || awaitsChosenValue(p, slot, now)) continue;
     const value = proposer.phaseOne.valueToPropose(slot, memberships.of(slot, chosenUpTo));
     if (value === undefined) {
       firstUncovered ??= slot;
@@ -69,7 +72,9 @@ function awaitsChosenValue(p: PaxosState, slot: Slot, now: number): boolean {
   return slot <= phaseOne.chosenUpTo && now < waitUntil && p.election.linked.has(phaseOne.chosenBy);
 }
 
-/** No promise reports a vote above the recovered slots, so the leader may propose any value there, at once (P4). */
+/**
+ * A quorum has reported no votes above the recovered slots, so the leader may propose any value there, at once (P4).
+ */
 function proposeNew(p: PaxosState, proposals: Proposal[], now: number, out: Outbox): void {
   const { proposer } = p;
   while (proposer.isWaiting || reconfiguration.isUnderWay(p)) {
@@ -158,8 +163,10 @@ export function onAccept(p: PaxosState, from: ReplicaId, m: AcceptMessage, now: 
   p.election.hear(from, m.ballot);
   const lastSlot = m.firstSlot + m.values.length - 1;
   for (let slot = m.firstSlot; slot <= lastSlot; slot += 1) {
-    // A new vote must not replace a chosen value on disk, so such a slot is only acknowledged. That is safe: a leader
-    // with another value has a lower ballot than the chosen value had, and can never get a quorum there (F1).
+    // A new vote must not replace a chosen value on disk, so such a slot is only acknowledged. The leader counts that
+    // as a vote, which is harmless if it proposes the chosen value. If it proposes another value, then the chosen value
+    // has won at a higher ballot. So a quorum has promised that higher ballot without a vote for this proposal, and
+    // will reject the proposal (F1).
     if (p.learner.isChosen(slot)) continue;
     const value = m.values[slot - m.firstSlot]!;
     const isNew = p.acceptor.vote(slot, m.ballot, value);

@@ -4,7 +4,10 @@ import * as forwarding from "../extensions/forwarding/hooks.js";
 import type { PaxosState } from "../state.js";
 import type { Outbox } from "../terms/outbox.js";
 
-/** Drops everything that only a candidate or leader has. `retry` says when this replica may run for leader again. */
+/**
+ * Gives up the ballot, with its proposals, lease and queued requests. `retry` says when this replica may run for leader
+ * again.
+ */
 export function stepDown(p: PaxosState, now: number, retry: "soon" | "later"): void {
   p.proposer.stop();
   p.lease.giveUp();

@@ -14,7 +14,7 @@ export class DiskSpace {
   transfers = 0;
   /** Whether this replica has delayed its candidacy because it is full. It does so once each time a leader is lost. */
   hasDelayedCandidacy = false;
-  /** Whether the replicas with free space are too few for a quorum. The leader decides; false if none is heard. */
+  /** Whether the replicas with free space are too few for a quorum. The leader decides; false if no leader is heard. */
   isQuorumFull = false;
   /** The value of `isQuorumFull` in the last `full` notice. */
   reportedQuorumFull = false;

@@ -29,6 +29,7 @@ interface PreVote {
 }
 
 export class Election {
+  /** This replica's id. */
   readonly self: ReplicaId;
   /** The election timeout T, in milliseconds. */
   readonly timeout: number;
@@ -59,7 +60,7 @@ export class Election {
   linked = new Set<ReplicaId>();
   /** The peers that this process has connected to, or failed to. It includes all of `linked`, and only grows. */
   tried = new Set<ReplicaId>();
-  /** When a peer was last connected to for the first time. */
+  /** When the latest new peer has connected. */
   metAt = Number.NEGATIVE_INFINITY;
   /** When this process started. */
   readonly startedAt: number;
@@ -69,10 +70,14 @@ export class Election {
   via: ReplicaId = 0;
   /** When a peer other than the witness last offered to be the relay. */
   offeredWayAt = Number.NEGATIVE_INFINITY;
-  /** This replica has won a pre-vote, and waits until then for chosen values that it lacks (E4); 0 if it does not. */
+  /**
+   * This replica has won a pre-vote, and waits until then for chosen values that it lacks (E4); 0 if it has not waited
+   * since its last prepare.
+   */
   catchUpUntil = 0;
-  /** The leader and its ballot, as the last `leader` notice has reported them; both 0 if there is no leader. */
+  /** The leader in the last `leader` notice; 0 if there was none. */
   reportedLeader: ReplicaId = 0;
+  /** The ballot in that notice; 0 without a leader. */
   reportedBallot: Ballot = 0;
 
   constructor(self: ReplicaId, timeout: number, seed: number, now: number, promised: Ballot) {
@@ -184,7 +189,10 @@ export class Election {
     }
   }
 
-  /** The connection to `peer` is gone for good. If that was the leader, a pre-vote starts after a short random wait. */
+  /**
+   * The connection to `peer` has closed, and reconnecting has failed. If that was the leader, a pre-vote starts after a
+   * short random wait.
+   */
   linkDown(peer: ReplicaId, now: number): void {
     this.linked.delete(peer);
     this.tried.add(peer);

@@ -29,7 +29,7 @@ export function tick(p: PaxosState, now: number, out: Outbox): void {
   }
 }
 
-/** When `tick` or `reportLeader` will next have something to do. */
+/** When the next heartbeat, prepare or pre-vote is due, or the leader will count as silent. */
 export function nextTickAt(p: PaxosState, now: number): number {
   const { proposer, election } = p;
   if (proposer.phase === "leading") return p.heartbeats.nextAt;
@@ -53,7 +53,8 @@ function tickFollower(p: PaxosState, now: number, out: Outbox): void {
     election.candidacyAt = Number.POSITIVE_INFINITY;
     return;
   }
-  // While another leader holds its lease, this replica must not promise any other ballot, not even its own (R3).
+  // While this replica has granted a lease to another leader, it must not promise any other ballot, not even its own
+  // (R3).
   const isBound = p.grant.keepsOut(p.self, now);
   if (now >= election.candidacyAt) onElectionTimeout(p, isBound, now, out);
   if (!election.isElectable(p.membership)) return;
@@ -61,7 +62,10 @@ function tickFollower(p: PaxosState, now: number, out: Outbox): void {
   startPrepare(p, now, out);
 }
 
-/** A witness never leads (W1). A replica that is stopping or has a wrong state leads only if it is the only voter. */
+/**
+ * A witness never leads (W1). A replica that is stopping or has a wrong state starts no pre-vote, unless it is the only
+ * voter.
+ */
 function mayRunForLeader(p: PaxosState): boolean {
   if (isWitness(p, p.self)) return false;
   return !(p.election.isLeaving || p.digests.isFenced) || p.others.length === 0;
@@ -115,7 +119,7 @@ export function onPreVote(p: PaxosState, from: ReplicaId, m: CanvassMessage, now
   const leads = p.isLeading && p.isQuorumConnected(now);
   // A candidate that knows more chosen values may have become a voter while this replica was away (E6).
   const mayLead = p.membership.voters.includes(from) || m.chosenUpTo > p.learner.chosenUpTo;
-  // A long promise needs time to arrive. Meanwhile, a voter with a short one must not start another election (E2).
+  // A long promise needs time to arrive, so this replica refuses other candidates while it is on its way (E2).
   const isPromising = ![0, from].includes(promiseInFlightTo(p, now));
   const isFree = !p.grant.keepsOut(from, now) && !isPromising;
   const willing = isFree && !leads && mayLead && p.election.isWilling(from, now, p.membership);

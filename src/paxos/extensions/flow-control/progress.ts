@@ -58,7 +58,10 @@ export class Progress {
   overtakenBy = 0;
   /** When a long message last made progress on the connection. */
   movedAt = Number.NEGATIVE_INFINITY;
-  /** Whether this voter lacks a proposal that was lost or had no room. It gets no new proposals until it has those. */
+  /**
+   * Whether this voter lacks a proposal that was lost or had no room. It gets no new proposals until those have been
+   * sent.
+   */
   isBehind = false;
   /**
    * How many of this turn's proposals this voter had room for. They are always the first ones. It is 0 between turns.
@@ -171,7 +174,9 @@ function lose(progress: Progress, isLost: (entry: Inflight) => boolean): void {
 
 /** The progress of all voters at one ballot. */
 export class ProgressTracker {
+  /** The leader's id. */
   readonly self: ReplicaId;
+  /** The election timeout T, from which the limit for each new voter starts. */
   readonly electionMs: number;
   /** The other voters, as `reach` was last given them. They are the keys of `others`. */
   reached: readonly ReplicaId[];

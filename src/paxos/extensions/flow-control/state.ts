@@ -10,8 +10,9 @@ import type { Slot } from "../../terms/ballot.js";
 /** What the leader has already done about late proposals. It outlasts a ballot, unlike the progress of the voters. */
 export class FlowControl {
   /**
-   * The value of `chosenUpTo` when this replica last took a new ballot because a proposal was late; -1 if it has not.
-   * If the value is the same when a proposal is late again, the new ballot has not helped.
+   * The value of `chosenUpTo` when this replica last took a new ballot because a proposal was late; -1 if it has not,
+   * or has tried a transfer since. If the value is the same when a proposal is late again, the new ballot has not
+   * helped.
    */
   retriedAtSlot: Slot = -1;
   /** The slot for which this replica last raised the alarm that its own disk is slow; 0 if none. */

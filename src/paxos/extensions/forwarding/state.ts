@@ -20,6 +20,7 @@ export interface ChosenForCallers {
 }
 
 export class Forwarding {
+  /** This replica's id. */
   readonly self: ReplicaId;
   /** How often this replica has been started. Commands are numbered from 1 in each incarnation. */
   readonly incarnation: number;
@@ -35,7 +36,7 @@ export class Forwarding {
   oldest = 0;
   /** Since when that command has been the oldest, or when its link last made progress. */
   oldestSince = 0;
-  /** How long the command before it was the oldest, in milliseconds. */
+  /** How long the previous oldest command has waited, in milliseconds. */
   lately = 0;
   /** How often all commands were sent again because the oldest one was late. */
   repeats = 0;

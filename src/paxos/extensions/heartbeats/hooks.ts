@@ -6,7 +6,9 @@ import type { Outbox } from "../../terms/outbox.js";
 import { emptyAbove, ruleOutLostVotes } from "../damage/hooks.js";
 import { withLeaseRequest } from "../leases/hooks.js";
 
-/** In heartbeat intervals: how long rounds for reads may go to a quorum only, and how long that has to answer. */
+/**
+ * In heartbeat intervals: how long rounds for reads may go to a quorum only, and how long that quorum has to answer.
+ */
 const QUORUM_ONLY = 0.1;
 
 /** This replica has become the leader, and tells the others at once. */

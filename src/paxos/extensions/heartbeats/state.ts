@@ -14,8 +14,8 @@ export class Heartbeats {
   /** The latest round. It is not reset at a new ballot, so this process uses each number once. */
   round = 0;
   /**
-   * When the latest rounds to every replica were sent, oldest first. A round to a quorum only counts as sent with the
-   * entry before it, because there can be thousands of those in a second.
+   * When the latest rounds to every replica were sent, oldest first. A round that goes only to a quorum uses the time
+   * of the entry before it, because there can be thousands of those in a second.
    */
   sent: { readonly round: number; readonly at: number }[];
   /** The latest round that each replica has acknowledged at the current ballot. None is above `round`. */

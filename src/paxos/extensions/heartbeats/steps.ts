@@ -39,8 +39,8 @@ export function onHeartbeat(
   onCommitIndex(p, from, m, now, out);
   onDigests(p, m.digests, now, out);
   p.diskSpace.isQuorumFull = m.full;
-  // While another leader holds its lease, this replica ignores this leader's values. It stays silent, so that the
-  // leader counts on it neither as a voter nor as a successor (R3).
+  // While this replica has granted a lease to another leader, it ignores this leader's values. It stays silent, so that
+  // the leader counts on it neither as a voter nor as a successor (R3).
   if (isBarred(p, m.ballot, now)) return;
   ruleOutByHeartbeat(p, m, out);
   const own = p.digests.of(p.self, slotOfDigest(m.digests, from));

@@ -58,7 +58,7 @@ export class Lease {
 
 /** The acceptor's side: the one lease that it has granted. */
 export class Grant {
-  /** The ballot whose leader has the grant; `NO_BALLOT` if none has. Between turns it is the promised ballot. */
+  /** The ballot of the last grant, which runs until `until`; `NO_BALLOT` if there was none, or if it was released. */
   ballot: Ballot;
   /** When the grant ends, by this replica's clock. */
   until: number;

@@ -37,7 +37,10 @@ export function applyChange(p: PaxosState, { slot, value }: ChosenEntry, out: Ou
   out.notices.push({ kind: "memberships", memberships });
 }
 
-/** A `chosen` record usually waits for the next sync. During a change it does not: settling waits for it (V3). */
+/**
+ * A `chosen` record usually waits for the next sync. During a change it is synced at once, because the change cannot
+ * settle without it (V3).
+ */
 export function hastenRecord(p: PaxosState, out: Outbox): void {
   if (p.memberships.isPending(p.durability.recordedUpTo)) out.hasten();
 }

@@ -43,8 +43,8 @@ export function onInstalled(
     p.learner.compact(upTo);
     return;
   }
-  // A snapshot does not show whether this leader's proposals have won. Its commit index would claim that they have, so
-  // the leader steps down (L2, P6).
+  // A snapshot does not show whether this leader's proposals have won. The leader's commit index would claim that they
+  // have, so the leader steps down (L2, P6).
   if ([...p.proposer.inFlight.keys()].some((slot) => slot <= upTo)) stepDown(p, now, "soon");
   p.learner.install(upTo);
   if (memberships !== undefined) {

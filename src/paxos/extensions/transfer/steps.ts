@@ -67,7 +67,7 @@ export function onTransfer(
   startPrepare(p, now, out, m.hadLease === true ? m.ballot : NO_BALLOT);
 }
 
-/** This replica is about to stop. It transfers its leadership if it can, and does not run for leader again. */
+/** This replica is about to stop. It transfers its leadership if it can, and starts no further pre-vote. */
 export function leave(p: PaxosState, now: number, out: Outbox): void {
   p.election.isLeaving = true;
   if (p.proposer.phase === "preparing") stepDown(p, now, "later");
