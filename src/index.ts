@@ -88,6 +88,8 @@ export type { MemberStatus } from "./library/replica/members/member-status.js";
 export type { NewAddress, NewMember } from "./library/replica/members/requests.js";
 export { BadBackup } from "./library/replica/snapshots/bad-backup.js";
 export type {
+  AilingVoter,
+  Ailment,
   Logger,
   PeerMeasurements,
   QuorumStatus,

@@ -50,6 +50,8 @@ export const SINCE = {
   omittedPages: 11,
   /** The tables of a volume have format 3. */
   volumeFormat3: 12,
+  /** Heartbeats and their acknowledgements carry the health of the replicas (E9). */
+  health: 12,
 } as const;
 
 /** The first release with each version. */

@@ -162,6 +162,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       return;
     case "protocolVersion":
       p.reads.sendsPromise = allKnow(event, "readsWithPromise");
+      p.health.sendsSurvey = allKnow(event, "health");
       return;
     // The health of this replica.
     case "digest":
@@ -172,6 +173,9 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       return;
     case "resynced":
       divergence.onResynced(p, now, out);
+      return;
+    case "health":
+      p.health.own = event.health;
       return;
     case "room":
       diskSpace.onRoom(p, event.isFull, now);

@@ -19,6 +19,7 @@ export {
   type Slot,
 } from "./terms/ballot.js";
 export type { Event } from "./terms/event.js";
+export type { AilingVoter, Ailment, HealthReport, HealthSurvey, OwnHealth } from "./terms/health.js";
 export type { LeaseTerms } from "./terms/lease-terms.js";
 export type { LostSlots } from "./terms/lost-slots.js";
 export { type Membership, Memberships, majorityOf } from "./terms/membership.js";

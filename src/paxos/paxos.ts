@@ -3,6 +3,7 @@
 // section 3. README.md in this folder says where to begin reading.
 import { describeState, digestState } from "./describe.js";
 import { onEvent } from "./dispatch.js";
+import { isReady, knownSurvey } from "./extensions/health/hooks.js";
 import { isBarred } from "./extensions/leases/hooks.js";
 import { holdsLease } from "./extensions/leases/steps.js";
 import { syncedUpTo } from "./extensions/reconfiguration/steps.js";
@@ -10,6 +11,7 @@ import { PaxosState } from "./legacy/state.js";
 import type { PaxosOptions } from "./state.js";
 import type { Ballot, ReplicaId, Slot } from "./terms/ballot.js";
 import type { Event } from "./terms/event.js";
+import type { HealthSurvey } from "./terms/health.js";
 import type { Memberships } from "./terms/membership.js";
 import type { Outbox } from "./terms/outbox.js";
 import { deadlineOf, endTurn } from "./turn.js";
@@ -106,6 +108,16 @@ export class Paxos {
   /** Whether this replica leads, and `replica` has told it that its disk is full. */
   knowsToBeFull(replica: ReplicaId): boolean {
     return this.isLeading && this.state.heartbeats.full.has(replica);
+  }
+
+  /** Whether this replica leads, and `replica` ails or has much to execute, so that it would be a poor leader (E11). */
+  knowsToBeUnready(replica: ReplicaId, now: number): boolean {
+    return this.isLeading && !isReady(this.state, replica, now);
+  }
+
+  /** How many more failures the cluster can survive, and which voters ail, according to the leader (E9). */
+  health(now: number): HealthSurvey {
+    return knownSurvey(this.state, now);
   }
 
   /** Whether it cannot vote for the present leader, because it may have granted a lease to an earlier one (R4). */

@@ -7,6 +7,7 @@ import { Election } from "./extensions/election/state.js";
 import { ProgressTracker } from "./extensions/flow-control/progress.js";
 import { FlowControl } from "./extensions/flow-control/state.js";
 import { Forwarding } from "./extensions/forwarding/state.js";
+import { Health } from "./extensions/health/state.js";
 import { Heartbeats } from "./extensions/heartbeats/state.js";
 import { Grant, Lease } from "./extensions/leases/state.js";
 import { OWN_READ, ReadIndexes } from "./extensions/reads/state.js";
@@ -117,6 +118,8 @@ export class PaxosState {
   readonly diskSpace: DiskSpace;
   /** The state checksums of all replicas, and whether this replica's state is wrong. */
   readonly digests: Digests;
+  /** What ails this replica and the others. */
+  readonly health: Health;
 
   /** Caches `others`. */
   otherVoters: readonly ReplicaId[] = [];
@@ -154,6 +157,7 @@ export class PaxosState {
     this.damage = new Damage(now);
     this.diskSpace = new DiskSpace(now);
     this.digests = new Digests();
+    this.health = new Health();
     // If the log has lost its tail, a read shows how far the lost votes can go (A8).
     if (this.acceptor.isFreeFaulty) this.reads.add(OWN_READ);
   }
@@ -231,6 +235,7 @@ export class PaxosState {
       damage: this.damage.copy(),
       diskSpace: this.diskSpace.copy(),
       digests: this.digests.copy(),
+      health: this.health.copy(),
     });
   }
 }

@@ -7,6 +7,7 @@ import * as divergence from "./extensions/divergence/steps.js";
 import * as election from "./extensions/election/steps.js";
 import * as flowControl from "./extensions/flow-control/steps.js";
 import * as forwarding from "./extensions/forwarding/steps.js";
+import * as health from "./extensions/health/steps.js";
 import * as heartbeats from "./extensions/heartbeats/steps.js";
 import * as leases from "./extensions/leases/steps.js";
 import * as reads from "./extensions/reads/steps.js";
@@ -31,6 +32,7 @@ export function endTurn(p: PaxosState, now: number, out: Outbox): void {
 function checkFitness(p: PaxosState, now: number, out: Outbox): void {
   divergence.watchDigests(p, now, out);
   diskSpace.watch(p, now, out);
+  health.watchLeader(p, now, out);
   leases.watchLeader(p, now);
 }
 

@@ -1,6 +1,7 @@
 // The status page: what `synod admin` shows, live. It changes nothing, and Preact renders all names and SQL as text.
 import type { Activity, MemberOverview, Overview } from "../library/admin/facts.js";
 import {
+  ailingTexts,
   alarmTexts,
   backupText,
   commandTexts,
@@ -74,6 +75,9 @@ function Cluster({ overview }: { readonly overview: Overview }) {
     <>
       <section class={`health ${leader === 0 ? "failing" : isAtRisk ? "at-risk" : ""}`}>
         <h2>{healthText(overview)}</h2>
+        {ailingTexts(overview).map((text) => (
+          <p key={text}>{text}</p>
+        ))}
         <p>
           {[...commandTexts(overview), backupText(overview)].join(" ")}{" "}
           {alarms.length === 0 && noAlarmsText(overview)}

@@ -38,6 +38,8 @@ export const SQL_SCENARIOS: Scenarios = {
     programHangs: false,
     lastingFault: "a minority's disks stay full",
   },
+  "hung-disk": { programHangs: false, lastingFault: "a minority's disks hang" },
+  "slow-disk": { programHangs: false, lastingFault: "a minority's disks stay a hundred times slower" },
   "starved-replica": {
     discovers: true,
     programHangs: false,

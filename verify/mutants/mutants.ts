@@ -15,6 +15,7 @@ import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
 import { ENGINE_MUTANTS } from "./engine-mutants.js";
 import { FORK_MUTANTS } from "./fork-mutants.js";
+import { HEALTH_MUTANTS } from "./health-mutants.js";
 import { ISOLATION_MUTANTS } from "./isolation-mutants.js";
 import { LEADER_LEASE_MUTANTS } from "./leader-lease-mutants.js";
 import { LEASE_MUTANTS } from "./lease-mutants.js";
@@ -44,6 +45,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...ELECTION_MUTANTS,
   ...MEMBERS_MUTANTS,
   ...WITNESS_MUTANTS,
+  ...HEALTH_MUTANTS,
   ...DISCOVERY_MUTANTS,
   ...FORK_MUTANTS,
   ...SERVER_MUTANTS,

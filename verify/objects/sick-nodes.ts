@@ -24,9 +24,18 @@ export async function minorityStaysSick(cluster: Cluster, callers: Callers): Pro
   const fault = await serveBesideSickMinority({
     site,
     servers: withState,
-    leader: withState.find(({ isLeader }) => isLeader),
+    voters: cluster.machines,
+    leader: () => withState.find(({ isLeader }) => isLeader),
     spare: cluster.spareNodes,
     use: async ({ running }) => running !== null && use(running),
+    toleratedFailures: ({ running }) => running?.node.status().toleratedFailures ?? 0,
+    kill(machine) {
+      machine.downUntil = Number.POSITIVE_INFINITY;
+      machine.stop(false);
+      return () => {
+        machine.downUntil = 0;
+      };
+    },
   });
   if (fault !== null) model.reached.add(fault);
 }

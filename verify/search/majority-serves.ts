@@ -1,6 +1,6 @@
 // The invariant `majorityServes`: while a majority is healthy, its callers succeed within a bound, whatever state the
 // other replicas stay in. Checks that first heal all faults cannot see a sick replica that holds up the others.
-import assert from "node:assert/strict";
+import { InvariantBroken } from "../sim/observer/ghost.js";
 
 /** The default for `maxStalledMs`. It has room for an election, since the leader may be the sick one. */
 const MAX_STALLED_MS = 4000;
@@ -8,6 +8,8 @@ const STALL_MS = 1000;
 const PAUSE_MS = 200;
 
 export interface MajorityTrial {
+  /** The name of the invariant, if it is a more special one than `majorityServes`. */
+  readonly check?: string;
   /** The lasting fault, for the message. */
   readonly fault: string;
   readonly durationMs: number;
@@ -27,16 +29,23 @@ export async function checkMajorityServes(trial: MajorityTrial): Promise<void> {
 }
 
 async function keepCalling(trial: MajorityTrial, call: () => Promise<boolean>): Promise<void> {
-  const { fault, durationMs, stallMs = STALL_MS, maxStalledMs = MAX_STALLED_MS } = trial;
+  const {
+    check = "majorityServes",
+    fault,
+    durationMs,
+    stallMs = STALL_MS,
+    maxStalledMs = MAX_STALLED_MS,
+  } = trial;
   let stalledMs = 0;
   for (const end = trial.now() + durationMs; trial.now() < end; await trial.sleep(PAUSE_MS)) {
     const since = trial.now();
     while (!(await call()) && trial.now() - since <= maxStalledMs) await trial.sleep(PAUSE_MS);
     const waitedMs = trial.now() - since;
     if (waitedMs > stallMs) stalledMs += waitedMs;
-    assert.ok(
-      stalledMs <= maxStalledMs,
-      `majorityServes: while ${fault}, a caller at a healthy replica has stalled for ${Math.round(stalledMs)} ms`,
-    );
+    if (stalledMs > maxStalledMs) {
+      throw new InvariantBroken(
+        `${check}: while ${fault}, a caller at a healthy replica has stalled for ${Math.round(stalledMs)} ms`,
+      );
+    }
   }
 }

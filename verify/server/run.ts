@@ -156,7 +156,13 @@ class Run {
     const fault = await serveBesideSickMinority({
       site,
       servers,
-      leader: site.leaders[0],
+      voters: site.machines,
+      leader: () => site.leaders[0],
+      toleratedFailures: ({ member }) => member?.replica.status().toleratedFailures ?? 0,
+      kill(machine) {
+        machine.stop(false);
+        return () => machine.start();
+      },
       spare: Math.floor((site.machines.length - 1) / 2),
       use: (at) =>
         put(this.#ground, clients.get(at)!, { at })

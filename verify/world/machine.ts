@@ -12,7 +12,7 @@ import type { MemberHost } from "../../src/server/member/host.js";
 import { LISTED_MS, Member, type MemberPlan } from "../../src/server/member/member.js";
 import { keepRunning } from "../../src/server/member/restarts.js";
 import type { Dice } from "../dice.js";
-import { SimDisk } from "../sim/world/disk.js";
+import { type DiskAilment, SimDisk } from "../sim/world/disk.js";
 import { drawReplicaSizes, drawSegmentBytes } from "../sizes.js";
 import { SimDirectory } from "./directory.js";
 import { type HostSite, Process } from "./process.js";
@@ -93,6 +93,10 @@ export class Machine {
   setFull(isFull: boolean): void {
     this.disk.memory.quota = isFull ? 0 : Number.POSITIVE_INFINITY;
     this.medium.isFull = isFull;
+  }
+
+  setDiskAilment(ailment: DiskAilment | null): void {
+    this.disk.setAilment(ailment);
   }
 
   /** For the process that runs now. */

@@ -1,11 +1,13 @@
 // A minority of the machines stays sick, and the callers of the others must go on succeeding (`majorityServes`). The
 // searches of the server and of objects share this trial. The database has callers of its own, with the same faults.
+import { allKnow } from "../../src/base/protocol-versions.js";
+import { type AilingCluster, outlastAilment } from "../search/ailing-members.js";
 import { injects } from "../search/current-run.js";
 import { checkMajorityServes } from "../search/majority-serves.js";
 import type { Machine } from "./machine.js";
-import { SICKNESSES } from "./sicknesses.js";
+import { endAilment, SICKNESSES } from "./sicknesses.js";
 import type { Site } from "./site.js";
-import { LASTING_FAULTS, type LastingFault } from "./situations.js";
+import { isAilment, LASTING_FAULTS, type LastingFault } from "./situations.js";
 
 const DURATION_MS = 10_000;
 /** Enough for an election, and for a call that was sent to the old leader to time out. A lease adds its length. */
@@ -17,18 +19,25 @@ export interface Subject<Kind extends Machine> {
   readonly site: Site;
   /** Those that take calls. */
   readonly servers: readonly Kind[];
-  readonly leader: Kind | undefined;
+  /** Those that vote. */
+  readonly voters: readonly Kind[];
+  leader(): Kind | undefined;
   /** How many of them the cluster can do without. */
   readonly spare: number;
   /** Writes and reads through that machine, and resolves with whether both have succeeded. */
   use(machine: Kind): Promise<boolean>;
+  /** What the status of that machine says; 0 while it is down. */
+  toleratedFailures(machine: Kind): number;
+  /** Ends the process and keeps it down. Returns what lets it start again. */
+  kill(machine: Kind): () => void;
 }
 
-/** Begins with a cluster that is whole, and heals nothing. Resolves with the fault, unless that is left out. */
+/** Begins with a cluster that is whole, and heals only an ailment. Resolves with the fault, unless that is left out. */
 export async function serveBesideSickMinority<Kind extends Machine>(
   subject: Subject<Kind>,
 ): Promise<LastingFault | null> {
-  const { site, servers, leader, spare } = subject;
+  const { site, servers, spare } = subject;
+  const leader = subject.leader();
   const { log, settings } = site;
   const dice = site.dice.fork("sick minority");
   const fault = dice.choose("lastingFault", LASTING_FAULTS);
@@ -45,16 +54,42 @@ export async function serveBesideSickMinority<Kind extends Machine>(
   const keepUsing = async (machine: Kind): Promise<void> => {
     for (; !isOver; await log.sleep(LOOK_MS)) subject.use(machine).catch(log.fail);
   };
-  const injected = Promise.all([...sick].flatMap((one) => [inject(one), keepUsing(one)])).catch(log.fail);
-  await checkMajorityServes({
-    fault,
-    durationMs: DURATION_MS,
-    maxStalledMs: MAX_STALLED_MS + settings.leaderLeaseMs,
-    callers: servers.filter((machine) => !sick.has(machine)).map((machine) => () => subject.use(machine)),
-    now: () => log.now,
-    sleep: (ms) => log.sleep(ms),
-  });
-  isOver = true;
-  await injected;
+  const failoverMs = MAX_STALLED_MS + settings.leaderLeaseMs;
+  const time = { now: () => log.now, sleep: (ms: number) => log.sleep(ms) };
+  let injected: Promise<unknown> = Promise.resolve();
+  const begin = async (): Promise<void> => {
+    injected = Promise.all([...sick].flatMap((one) => [inject(one), keepUsing(one)])).catch(log.fail);
+    const callers = servers
+      .filter((machine) => !sick.has(machine))
+      .map((machine) => () => subject.use(machine));
+    await checkMajorityServes({ fault, durationMs: DURATION_MS, maxStalledMs: failoverMs, callers, ...time });
+  };
+  const end = async (): Promise<void> => {
+    isOver = true;
+    await injected;
+  };
+  if (!isAilment(fault)) {
+    await begin();
+    await end();
+    return fault;
+  }
+  const cluster: AilingCluster<Kind> = {
+    ...subject,
+    ...time,
+    members: subject.voters,
+    knowsHealth: subject.voters.every((machine) => allKnow(machine, "health")),
+    failoverMs,
+    async useLeader() {
+      const machine = subject.leader();
+      return machine !== undefined && subject.use(machine);
+    },
+    processOf: ({ process }) => process,
+    pick: (machines) => dice.pick(machines),
+  };
+  const cureAll = async (): Promise<void> => {
+    await end();
+    for (const machine of sick) endAilment(machine);
+  };
+  await outlastAilment(cluster, { fault, sick: [...sick], begin, cure: cureAll });
   return fault;
 }

@@ -30,6 +30,9 @@ export const SICKNESSES: Record<LastingFault, (patient: Patient) => unknown> = {
     }
   },
   "a minority's disks stay full": ({ machine }) => machine.setFull(true),
+  "a minority's disks hang": ({ machine }) => machine.setDiskAilment("hangs"),
+  "a minority's disks stay a hundred times slower": ({ machine }) =>
+    machine.setDiskAilment("isHundredTimesSlower"),
   "a minority's links stay thin": ({ site, machine, thinBytesPerMs }) =>
     site.degradeLinks(machine, { bytesPerMs: site.dice.pick(thinBytesPerMs) }),
   "a minority's clocks stay wrong": ({ site, machine }) =>
@@ -37,8 +40,14 @@ export const SICKNESSES: Record<LastingFault, (patient: Patient) => unknown> = {
   "a minority stays short of CPU": starve,
 };
 
-export function cure(site: Site, machine: Machine): void {
+/** Ends any of the `AILMENTS`. */
+export function endAilment(machine: Machine): void {
   machine.setFull(false);
+  machine.setDiskAilment(null);
+}
+
+export function cure(site: Site, machine: Machine): void {
+  endAilment(machine);
   machine.inquiryMs = 0;
   if (machine.process !== null) machine.setClockError(0);
   site.mendLinks();

@@ -1,14 +1,25 @@
 // What the trials of the shared world add to the situations that a product's campaign must reach.
 
-export const LASTING_FAULTS = [
-  "a minority stays in a restart loop",
+/** The member keeps running and stays connected, so the checks of `search/ailing-members.ts` apply. */
+export const AILMENTS = [
   "a minority's disks stay full",
+  "a minority's disks hang",
+  "a minority's disks stay a hundred times slower",
+] as const;
+
+export const LASTING_FAULTS = [
+  ...AILMENTS,
+  "a minority stays in a restart loop",
   "a minority's links stay thin",
   "a minority's clocks stay wrong",
   "a minority stays short of CPU",
 ] as const;
 
 export type LastingFault = (typeof LASTING_FAULTS)[number];
+
+export function isAilment(fault: string): fault is (typeof AILMENTS)[number] {
+  return AILMENTS.some((ailment) => ailment === fault);
+}
 
 export const RESTORE_SITUATIONS = [
   "a restored copy starts while a machine with newer data is down",

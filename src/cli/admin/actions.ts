@@ -3,6 +3,7 @@ import { existsSync } from "node:fs";
 import { printable, printableLine } from "../../base/printable.js";
 import type { Activity, Overview } from "../../library/admin/facts.js";
 import {
+  ailingTexts,
   alarmTexts,
   backupText,
   commandTexts,
@@ -43,6 +44,7 @@ export const ACTIONS: readonly Action[] = [
         "",
         ...commandTexts(overview),
         healthText(overview),
+        ...ailingTexts(overview),
         backupText(overview),
         ...(alarms.length === 0 ? [noAlarmsText(overview)] : alarms),
       ]);

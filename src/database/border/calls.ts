@@ -129,6 +129,7 @@ export interface ReplicaCalls extends ControlCalls, SyncCalls, AgentCalls {
   noteEnvironment(variables: Readonly<Record<string, string | undefined>>): void;
   noteLeaderWork(hasAny: boolean): void;
   setAlarm(alarm: string, isRaised: boolean): void;
+  setCanTakeOver(canTakeOver: boolean): void;
   measure(): SqlMeasurements;
   close(): Promise<void>;
   /** That of the state which this replica has applied, or 0 if it has none. It needs no majority. */

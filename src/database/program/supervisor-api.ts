@@ -5,6 +5,8 @@ import type { AgentCalls } from "../../library/for-products/admin.js";
 export interface SupervisorCalls {
   readonly agent: AgentCalls;
   setAlarm(alarm: string, isRaised: boolean): void;
+  /** While this is false, the status does not count on this machine to own the volume after a failure. */
+  setCanTakeOver(canTakeOver: boolean): void;
   /** The protocol version that all members know (V7). */
   rosterVersion(): Promise<number>;
   /** Resolves with what that member's supervisor answers, or with null if it does not. */

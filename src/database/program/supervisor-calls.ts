@@ -7,6 +7,7 @@ export function supervisorCallsOf(replica: RemoteReplica): SupervisorCalls {
   return {
     agent: { survey: () => port.ask("survey"), moveLeader: (to) => port.ask("moveLeader", to) },
     setAlarm: (alarm, isRaised) => port.tell("setAlarm", alarm, isRaised),
+    setCanTakeOver: (canTakeOver) => port.tell("setCanTakeOver", canTakeOver),
     rosterVersion: () => port.ask("rosterVersion"),
     askSupervisor: (member, question) => port.ask("askSupervisor", member, question),
     answerSupervisors(answerSupervisor) {

@@ -89,6 +89,8 @@ export interface Overview {
   /** It is 0 if no leader is known. */
   readonly leader: number;
   readonly toleratedFailures: number;
+  /** The voters on which that figure does not count, each with a reason in words. Releases before 0.10.0 lack it. */
+  readonly ailingVoters?: readonly { readonly id: number; readonly ailment: string; readonly text: string }[];
   readonly members: readonly MemberOverview[];
   readonly isDatabase: boolean;
 }

@@ -5,6 +5,7 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { pipeline } from "node:stream/promises";
 import { printableLine } from "../../base/printable.js";
 import { messageOf } from "../../base/thrown.js";
+import { AILMENT_TEXTS } from "../faults/ailment-text.js";
 import { MemberError } from "../replica/members/member-error.js";
 import type { Administered } from "./administered.js";
 import {
@@ -88,13 +89,14 @@ const ROUTES: Readonly<Record<string, Route>> = {
     json({ ...control.status(), members: control.members() }),
   ),
   "/overview": reading("monitor", async ({ control, agent, database }) => {
-    const { id, clusterId, leader, toleratedFailures } = control.status();
+    const { id, clusterId, leader, toleratedFailures, ailingVoters = [] } = control.status();
     const members = await agent.survey();
     return json({
       id,
       clusterId,
       leader,
       toleratedFailures,
+      ailingVoters: ailingVoters.map((voter) => ({ ...voter, text: AILMENT_TEXTS[voter.ailment] })),
       members,
       isDatabase: database !== undefined,
     } satisfies Overview);

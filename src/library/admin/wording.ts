@@ -20,6 +20,13 @@ export function healthText({ leader, toleratedFailures }: Overview): string {
   return `The cluster can survive ${toleratedFailures} more failure${toleratedFailures === 1 ? "" : "s"}.`;
 }
 
+export function ailingTexts({ ailingVoters = [], members }: Overview): string[] {
+  return ailingVoters.map(({ id, text }) => {
+    const member = members.find((one) => one.id === id) ?? { id, name: "" };
+    return `The cluster cannot count on ${memberLabel(member)}: ${printableLine(text)}.`;
+  });
+}
+
 export function backupText({ members }: Overview): string {
   const schedules = members.flatMap(({ report }) => report?.backups ?? []);
   if (schedules.length === 0) return "No backups are scheduled.";

@@ -87,7 +87,8 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   measurements(): ReplicaMeasurements;
   /**
    * Makes replica `to` the leader, or the most suitable one. Rejects with `Unavailable` if this replica does not lead,
-   * if no other takes over, or if one other than `to` does. With a leader lease, it first waits for `to` to grant that.
+   * if no other takes over, or if one other than `to` does. It first waits, up to `requestTimeoutMs`, until `to` has
+   * executed its backlog and does not ail. With a leader lease, it also waits for `to` to grant that.
    */
   transferLeadership(to?: number): Promise<void>;
   /** The members of the cluster, as far as this replica knows. */

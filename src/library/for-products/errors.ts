@@ -1,5 +1,6 @@
 // The errors that products throw and catch, and the wording of faults.
 
+export { AILMENT_TEXTS } from "../faults/ailment-text.js";
 export type { FaultCode } from "../faults/fault-code.js";
 export { fault, inWording, say } from "../faults/sentence.js";
 export { LIBRARY_WORDING, libraryWording, type Newcomer, type Wording } from "../faults/wording.js";

@@ -112,6 +112,8 @@ export class Replica<C, R, Q, A> {
   restoredFrom: RestoredFrom | undefined;
   /** A product replaces this if it cannot do a leader's work at times. A priority then brings no leadership here. */
   wantsToLead = (): boolean => true;
+  /** A product clears this while it could not take over from a replica that fails, which lowers `toleratedFailures`. */
+  canTakeOver = true;
   /** A product replaces this to learn that a peer has closed its link, as it does when its process ends. */
   onHangUp = (_peer: ReplicaId): void => {};
 
@@ -200,6 +202,7 @@ export class Replica<C, R, Q, A> {
       if (this.#stage === "starting") {
         await joining.join(() => {
           const running = new Running(joining);
+          running.canTakeOver = () => this.canTakeOver;
           running.wantsToLead = () => this.wantsToLead();
           this.#phase = this.#running = running;
           this.#rosterWatch = running.watchRoster(this);
@@ -254,6 +257,11 @@ export class Replica<C, R, Q, A> {
   /** How long this replica takes to execute what it hears to be chosen. Infinity until it has first caught up. */
   get lagMs(): number {
     return this.#running?.lag.ms ?? Number.POSITIVE_INFINITY;
+  }
+
+  /** For how long the current write of the log has been waiting for the disk; 0 if there is none. */
+  get diskWaitMs(): number {
+    return this.#running?.diskWaitMs ?? 0;
   }
 
   get commandTimes(): CallTotals {
@@ -674,13 +682,13 @@ export class Replica<C, R, Q, A> {
   /** To `to`, or to whom it suits best; rejects with `Unavailable` when it does not lead, or that fails. */
   async transferLeadership(to = 0): Promise<void> {
     this.checkOpen();
-    await transferLeadership(this, this.#running, to);
+    await transferLeadership(this, this.#running, to, "whenReady");
     if (to !== this.options.id) void this.#running!.preferred.tellChosen();
   }
 
-  /** Like `transferLeadership`, but not an operator's choice, so priorities still count afterwards. */
+  /** Like `transferLeadership`, but for a leader that cannot do its work. So priorities still count afterwards. */
   handOverTo(to: ReplicaId): Promise<void> {
-    return transferLeadership(this, this.#running, to);
+    return transferLeadership(this, this.#running, to, "urgent");
   }
 
   /** Stops the replica, as if it had found the error itself. */

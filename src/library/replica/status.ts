@@ -2,8 +2,11 @@
 
 import type { Distribution } from "../../base/histogram.js";
 import type { Ballot, ReplicaId, Slot } from "../../paxos/terms/ballot.js";
+import type { AilingVoter } from "../../paxos/terms/health.js";
 import type { FaultCode } from "../faults/fault-code.js";
 import type { Clock } from "./ports.js";
+
+export type { AilingVoter, Ailment } from "../../paxos/terms/health.js";
 
 export interface ReplicaStatus {
   readonly id: ReplicaId;
@@ -52,10 +55,12 @@ export interface ReplicaStatus {
   /** The disk is full: commands that could make the state larger are rejected until there is space. */
   readonly isOutOfSpace: boolean;
   /**
-   * How many more voting replicas the cluster can lose now and still work. Those without a connection to this one count
-   * as lost.
+   * How many more voting replicas may fail now, whichever they are, without stopping the cluster. It does not count on
+   * those in `ailingVoters`. Followers have it from the leader, and it is 0 while no leader is heard.
    */
   readonly toleratedFailures: number;
+  /** Present while the leader knows of voting replicas that cannot do their part, each with the reason. */
+  readonly ailingVoters?: readonly AilingVoter[];
   /** The other replicas that this one has a connection to. */
   readonly connected: readonly ReplicaId[];
   /** While this replica copies the state of another one: how much has arrived, from 0 to 1. Otherwise null. */

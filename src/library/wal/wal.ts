@@ -20,6 +20,7 @@ import { Rolling } from "./rolling.js";
 import type { SegmentFiles } from "./segment-files.js";
 import type { SlotIndex } from "./slot-index.js";
 import type { WalOptions } from "./wal-options.js";
+import { WritePace } from "./write-pace.js";
 
 const MARK_AFTER_MS = 10;
 export const SEGMENT_BYTES = 16 * 1024 * 1024;
@@ -35,6 +36,7 @@ export class Wal {
   readonly #compaction: Compaction;
   readonly #rolling: Rolling;
   readonly #markAfterMs: number;
+  readonly pace = new WritePace();
   /** The last turn that was appended, the last one included in a batch, and the last one proven to be synced. */
   #turn = 0;
   #inFlightTurn = 0;
@@ -306,6 +308,7 @@ export class Wal {
   #begin(flags: number): void {
     assert(!this.#busy, "only one batch is written at a time");
     this.#busy = true;
+    this.pace.begin(this.#options.clock.now());
     this.#urgent = false;
     this.#inFlightTurn = this.#turn;
     const records = this.#waiting;
@@ -355,6 +358,7 @@ export class Wal {
       return;
     }
     const manifest = this.#compaction.next;
+    this.pace.countSyncs(2);
     this.#promises.write({ promised, highest, ...manifest }, (error) => {
       if (error !== null) {
         this.#fail(error);
@@ -380,6 +384,7 @@ export class Wal {
     if (this.#failure !== null) return;
     const bytes = this.#assembler.place(this.#segments.index, this.#segments.position);
     this.#inFlightBytes = length;
+    this.pace.countSyncs(1);
     this.#segments.write(bytes, this.#batchDone);
   }
 
@@ -393,6 +398,7 @@ export class Wal {
     }
     empty(this.#records);
     this.#idleSince = this.#options.clock.now();
+    this.pace.end(length, this.#idleSince);
     this.#busy = false;
     this.#announce();
     // The callback may have appended records, so that another batch is already being written.

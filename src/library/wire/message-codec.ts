@@ -6,6 +6,7 @@ import { ByteReader, ByteWriter } from "../../base/bytes.js";
 import type { Message, MessageKind } from "../../paxos/terms/message.js";
 import { readCommands, writeCommands } from "../../paxos/terms/value.js";
 import { FRAME_KINDS, restartFrame, sealFrame } from "./frame.js";
+import { HEALTH_FOLLOWS, readReport, readSurvey, writeReport, writeSurvey } from "./health-parts.js";
 import {
   readAccepted,
   readBoolean,
@@ -161,6 +162,7 @@ function encodeNumbers(message: NumberMessage, writer: ByteWriter): void {
       writer.varint(message.emptyAbove);
       writer.u8(message.full ? 1 : 0);
       writeDigests(writer, message.digests);
+      if (message.survey !== undefined) writeSurvey(writer, message.survey);
       if (message.lease === undefined) break;
       writer.varint(message.lease.ms);
       writer.varint(message.lease.until);
@@ -173,6 +175,7 @@ function encodeNumbers(message: NumberMessage, writer: ByteWriter): void {
       writer.varint(message.digest);
       writer.u8(message.damaged ? 1 : 0);
       writer.u8(message.full ? 1 : 0);
+      if (message.health !== undefined) writeReport(writer, message.health);
       if (message.leaseUntil !== undefined) writer.varint(message.leaseUntil);
       break;
     case "canvass":
@@ -227,15 +230,23 @@ export function decodeMessage(bytes: Uint8Array): PeerMessage | null {
   return reader.failed || !reader.atEnd ? null : message;
 }
 
-/** These come last, and only from protocol version 5 or 8 on (V7). All of them are numbers from 1, like slots. */
+/** These come last, and only from protocol version 5, 8 or 12 on (V7). All but the health are numbers from 1. */
 function withLaterFields(message: PeerMessage, r: ByteReader): PeerMessage | null {
   switch (message.kind) {
     case "prepare":
       return { ...message, released: readSlot(r) };
-    case "heartbeat":
-      return { ...message, lease: { ms: readSlot(r), until: readSlot(r) } };
-    case "heartbeatAck":
-      return { ...message, leaseUntil: readSlot(r) };
+    case "heartbeat": {
+      const ms = r.varint();
+      if (ms !== HEALTH_FOLLOWS) return { ...message, lease: { ms, until: readSlot(r) } };
+      const surveyed = { ...message, survey: readSurvey(r) };
+      return r.atEnd ? surveyed : { ...surveyed, lease: { ms: readSlot(r), until: readSlot(r) } };
+    }
+    case "heartbeatAck": {
+      const leaseUntil = r.varint();
+      if (leaseUntil !== HEALTH_FOLLOWS) return { ...message, leaseUntil };
+      const reported = { ...message, health: readReport(r) };
+      return r.atEnd ? reported : { ...reported, leaseUntil: readSlot(r) };
+    }
     case "readIndex":
       return { ...message, promised: readSlot(r) - 1 };
     case "transfer":

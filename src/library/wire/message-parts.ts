@@ -32,7 +32,7 @@ export function readBoolean(reader: ByteReader): boolean {
 }
 
 /** The number of elements that follow, each at least `size` bytes long; 0 if the remaining bytes cannot hold them. */
-function readCount(reader: ByteReader, size: number): number {
+export function readCount(reader: ByteReader, size: number): number {
   const count = reader.varint();
   if (count > MAX_COUNT || count * size > reader.remaining) reader.failed = true;
   return reader.failed ? 0 : count;

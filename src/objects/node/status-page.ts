@@ -1,4 +1,5 @@
 // A node's status as a web page: a row for each node and a column for each shard, and the work that waits.
+import { AILMENT_TEXTS } from "../../library/for-products/errors.js";
 import type { Backlog, FailingWork } from "../machine/pending-work.js";
 import { ageOf } from "./metrics.js";
 import type { NodeStatus, PlacedNode, PlacedShard, Placement } from "./node-status.js";
@@ -18,6 +19,7 @@ export function statusPage({
   leader,
   alarms,
   toleratedFailures,
+  ailingVoters = [],
   placement,
   backlog,
 }: NodeStatus): string {
@@ -26,6 +28,7 @@ export function statusPage({
 <h1>The cluster as node ${id} sees it</h1>
 <p>${placement ? "Leader of the placement group" : "Leader"}: ${leader === 0 ? "none" : `node ${leader}`}.
 Further failures that the cluster can survive: ${toleratedFailures}.</p>
+${ailingVoters.map(({ id, ailment }) => `<p class="down">The cluster cannot count on node ${id}: ${AILMENT_TEXTS[ailment]}.</p>`).join("")}
 ${alarms.map((alarm) => `<p class="down">${escaped(alarm)}</p>`).join("")}
 ${placement ? tableOf(placement) : "<p>It has one shard.</p>"}
 ${backlog ? backlogTables(backlog) : ""}</html>`;

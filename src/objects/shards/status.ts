@@ -58,11 +58,12 @@ function shardStatus(shard: ShardView): PlacedShard {
   const nodes = votersOf(shard).toSorted((a, b) => a - b);
   const serving = servingAmong(shard, nodes);
   const leader = source?.members.find(({ id }) => id === source.leader)?.node ?? 0;
+  const ofLeader = leaderAmong(shard.copies)?.toleratedFailures ?? Number.POSITIVE_INFINITY;
   return {
     leader,
     nodes,
     serving,
-    toleratedFailures: Math.max(0, serving.length - Math.floor(nodes.length / 2) - 1),
+    toleratedFailures: Math.max(0, Math.min(ofLeader, serving.length - Math.floor(nodes.length / 2) - 1)),
   };
 }
 

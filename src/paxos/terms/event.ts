@@ -1,5 +1,6 @@
 // Everything that can happen to the protocol core. `step` takes one event and the current time, in milliseconds.
 import type { ReplicaId, Slot } from "./ballot.js";
+import type { OwnHealth } from "./health.js";
 import type { LeaseTerms } from "./lease-terms.js";
 import type { Membership, Memberships } from "./membership.js";
 import type { ChosenEntry, Message } from "./message.js";
@@ -72,6 +73,8 @@ export type Event =
   | { readonly kind: "mayLearn" }
   /** Whether this replica's disk is full. Until the first such event, it counts as not full. */
   | { readonly kind: "room"; readonly isFull: boolean }
+  /** This replica's health has changed, as far as the program can tell. Until the first such event, it is sound. */
+  | { readonly kind: "health"; readonly health: OwnHealth }
   /** This process was suspended for `ms` milliseconds: the event loop woke up that much after its deadline. */
   | { readonly kind: "stalled"; readonly ms: number }
   /** The time of day has advanced more than `now`, so the machine may have slept while that clock stood still (R7). */

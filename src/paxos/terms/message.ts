@@ -1,6 +1,7 @@
-// All messages of the protocol: plain objects with a `kind`. Only the fields for leader leases are optional.
+// All messages of the protocol: plain objects with a `kind`. Fields that later releases have added are optional.
 // docs/internals/protocol.md lists who sends each one, when it may be sent, and which rules it serves.
 import type { Ballot, ReplicaId, Slot } from "./ballot.js";
+import type { HealthReport, HealthSurvey } from "./health.js";
 import type { Command, Value } from "./value.js";
 
 /** An acceptor's vote in a slot: the value it accepted at the highest ballot. */
@@ -96,6 +97,8 @@ export interface HeartbeatMessage {
   readonly digests: readonly StateDigest[];
   /** Asks for a lease of `ms` on the receiver's clock. The leader would rely on it `until` then on its own (R2). */
   readonly lease?: { readonly ms: number; readonly until: number };
+  /** The health of the cluster. It also asks the receiver for its own (E9). Only from protocol version 12 on. */
+  readonly survey?: HealthSurvey;
 }
 
 export interface HeartbeatAckMessage {
@@ -115,6 +118,8 @@ export interface HeartbeatAckMessage {
   readonly full: boolean;
   /** Grants the lease that the heartbeat asked for, and repeats its `until` (R2), or names a time long past (R6). */
   readonly leaseUntil?: number;
+  /** The sender's health, if the heartbeat had a `survey` (E9). */
+  readonly health?: HealthReport;
 }
 
 /** Asks "would you follow me as your leader?". Changes nothing durable. */

@@ -15,6 +15,7 @@ export interface SomeReplica
     | "catchUp"
     | "checkOpen"
     | "clock"
+    | "diskWaitMs"
     | "explain"
     | "hasMachine"
     | "failure"

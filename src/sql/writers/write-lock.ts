@@ -19,7 +19,7 @@ const CHAINED_SHARE_MS = 15;
 const RETRY_MS = 20;
 /** A replica with more lag does not ask for the lock. */
 const MAX_LAG_TO_ASK_MS = 250;
-/** A holder with more lag gives the lock to those who wait. */
+/** A holder with more lag, or whose disk has not answered for longer, gives the lock to those who wait. */
 const MAX_LAG_TO_HOLD_MS = 1000;
 /** The same during a migration, which may be waiting for its own changes to be saved, and fails without the lock. */
 const MAX_LAG_TO_MIGRATE_MS = 5000;
@@ -162,9 +162,11 @@ export class WriteLock {
   }
 
   get #holdsOthersUp(): boolean {
-    const { lagMs, lackOfSpace } = this.#replica;
+    const { lagMs, diskWaitMs, lackOfSpace } = this.#replica;
+    // A holder whose disk hangs shows no lag, because nobody else can write, and so nothing is left to execute.
+    const delayMs = Math.max(lagMs, diskWaitMs);
     const isMigrating = this.#options.isMigrating() && lackOfSpace === null;
-    return this.#isWanted && lagMs > (isMigrating ? MAX_LAG_TO_MIGRATE_MS : MAX_LAG_TO_HOLD_MS);
+    return this.#isWanted && delayMs > (isMigrating ? MAX_LAG_TO_MIGRATE_MS : MAX_LAG_TO_HOLD_MS);
   }
 
   /** On a congested link, a replica does not even hear how far it is behind. But then this takes long. */

@@ -45,6 +45,8 @@ export type PeerDatabase = Pick<ReplicatedDatabase, "status" | "members" | "catc
 export class Peers {
   readonly #database: PeerDatabase;
   readonly self: number;
+  /** What the replica was told last. */
+  #canOwn = true;
 
   constructor(database: PeerDatabase) {
     this.#database = database;
@@ -53,6 +55,12 @@ export class Peers {
 
   get clusterId(): string {
     return this.#database.status().clusterId;
+  }
+
+  /** Tells the cluster whether it can count on this machine to own the volume. */
+  reportFitness(canOwn: boolean): void {
+    if (canOwn !== this.#canOwn) this.#database.setCanTakeOver(canOwn);
+    this.#canOwn = canOwn;
   }
 
   members(): ReturnType<PeerDatabase["members"]> {

@@ -224,7 +224,9 @@ export class Supervisor {
     const { signal } = this.#stopping;
     for (let unfitReviews = 0; !signal.aborted; await sleep(this.#ports.clock, REVIEW_MS, signal)) {
       const { term } = this;
-      unfitReviews = term?.isOwner && this.#reasonsToHandOver(term).length > 0 ? unfitReviews + 1 : 0;
+      const reasons = term?.isOwner ? this.#reasonsToHandOver(term) : this.judgement.againstOwning;
+      this.#ports.peers.reportFitness(reasons.length === 0);
+      unfitReviews = term?.isOwner && reasons.length > 0 ? unfitReviews + 1 : 0;
       if (unfitReviews >= REVIEWS_BEFORE_HANDOVER && term!.isSettled) await this.#handOver(term!);
     }
   }

@@ -1,13 +1,15 @@
 // One replica stays sick while its program goes on writing, and the clients of the other two must hardly notice.
 
 import assert from "node:assert/strict";
+import { allKnow } from "../../../src/base/protocol-versions.js";
 import { numbers } from "../../../src/database/cluster-for-tests.js";
 import { Failure } from "../../../src/sql/hrana/client-for-tests.js";
 import { sqlErrorOf } from "../../../src/sql/queries/replica-errors.js";
+import { type AilingCluster, outlastAilment } from "../../search/ailing-members.js";
 import { injects } from "../../search/current-run.js";
 import { checkMajorityServes } from "../../search/majority-serves.js";
-import { cure, SICKNESSES } from "../../world/sicknesses.js";
-import type { LastingFault } from "../../world/situations.js";
+import { cure, endAilment, SICKNESSES } from "../../world/sicknesses.js";
+import { isAilment, type LastingFault } from "../../world/situations.js";
 import { type Client, statementsIn } from "./client.js";
 import { LASTING_FAULTS } from "./situations.js";
 import type { Stage } from "./stage.js";
@@ -123,21 +125,60 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
     for (; !isOver; await world.sleep(200)) await write(id);
   };
   const staysLeader = id === world.leader && world.holders.length < world.ids.length;
-  const checked = checkMajorityServes({
-    fault,
-    durationMs: DURATION_MS,
-    maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
-    ...(fault === "a minority's links stay thin" && (staysLeader ? THIN_LEADER_WITH_WITNESS : THIN_LINK)),
-    callers: world.holders.filter((each) => each !== id).map((healthy) => () => write(healthy)),
+  const checkServes = () =>
+    checkMajorityServes({
+      fault,
+      durationMs: DURATION_MS,
+      maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
+      ...(fault === "a minority's links stay thin" && (staysLeader ? THIN_LEADER_WITH_WITNESS : THIN_LINK)),
+      callers: world.holders.filter((each) => each !== id).map((healthy) => () => write(healthy)),
+      now: () => world.time.now(),
+      sleep: (ms) => world.sleep(ms),
+    });
+  const patient = { stage, id, isOver: () => isOver, keepWriting };
+  const fallSick = () => (isOfMigrations(fault) ? OF_MIGRATIONS[fault](patient) : suffer(fault, patient));
+  if (isAilment(fault)) {
+    let suffering = Promise.resolve();
+    const begin = async (): Promise<void> => {
+      suffering = fallSick();
+      await Promise.race([suffering, checkServes()]);
+    };
+    const end = (): Promise<void> => {
+      isOver = true;
+      // Its own write may wait for its disk.
+      endAilment(world.machine(id));
+      return suffering;
+    };
+    await outlastAilment(ailingCluster(stage, write), { fault, sick: [id], begin, cure: end });
+  } else {
+    const checked = checkServes().then(() => {
+      isOver = true;
+    });
+    await Promise.all([checked, fallSick()]);
+  }
+  stage.reach(fault);
+}
+
+function ailingCluster(
+  { world, dice }: Stage,
+  write: (on: number) => Promise<boolean>,
+): AilingCluster<number> {
+  return {
+    members: world.ids,
+    knowsHealth: world.ids.every((id) => allKnow(world.machine(id), "health")),
+    servers: world.holders,
+    failoverMs: MAX_STALLED_BY_LEADER_MS,
+    toleratedFailures: (id) =>
+      world.machine(id).process === null ? 0 : world.life(id).replica.status().toleratedFailures,
+    use: write,
+    useLeader: async () => world.holders.includes(world.leader) && write(world.leader),
+    kill(id) {
+      world.kill(id);
+      return () => void world.start(id);
+    },
+    processOf: (id) => world.machine(id).process,
+    pick: (ids) => dice.pick(ids),
     now: () => world.time.now(),
     sleep: (ms) => world.sleep(ms),
-  }).then(() => {
-    isOver = true;
-  });
-  const patient = { stage, id, isOver: () => isOver, keepWriting };
-  await Promise.all([
-    checked,
-    isOfMigrations(fault) ? OF_MIGRATIONS[fault](patient) : suffer(fault, patient),
-  ]);
-  stage.reach(fault);
+  };
 }

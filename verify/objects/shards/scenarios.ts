@@ -39,6 +39,8 @@ const TRIALS = {
   endlessCall: { ...TOLERANT, trial: "endlessCallCostsOneNode" },
   restartLoop: sickWith("a minority stays in a restart loop"),
   fullMinority: sickWith("a minority's disks stay full"),
+  hungMinority: sickWith("a minority's disks hang"),
+  slowMinority: sickWith("a minority's disks stay a hundred times slower"),
   thinLinks: sickWith("a minority's links stay thin"),
   wrongClocks: sickWith("a minority's clocks stay wrong"),
   starvedMinority: { ...sickWith("a minority stays short of CPU"), discovers: true },

@@ -15,7 +15,7 @@ import type { NodeReport } from "../../../src/objects/shards/mesh/reports.js";
 import { failingDriver } from "../../../src/sqlite/machines-for-tests.js";
 import type { SomeMachine } from "../../../src/testing/some-machine.js";
 import { demand } from "../../server/checks/answers.js";
-import { SimDisk } from "../../sim/world/disk.js";
+import { type DiskAilment, SimDisk } from "../../sim/world/disk.js";
 import type { Process } from "../../world/process.js";
 import { Database } from "../database.js";
 import { type Equipment, NodeMachine, type Surroundings } from "../node-machine.js";
@@ -85,6 +85,11 @@ export class ShardMachine extends NodeMachine {
     this.#failingStatement = statement === "none" ? null : statement;
     for (const { memory } of [this.disk, ...Array.from(this.copies.values(), ({ disk }) => disk)])
       memory.quota = isFull ? memory.used : Number.POSITIVE_INFINITY;
+  }
+
+  override setDiskAilment(ailment: DiskAilment | null): void {
+    super.setDiskAilment(ailment);
+    for (const { disk } of this.copies.values()) disk.setAilment(ailment);
   }
 
   #checkSpace(sql: string, path: string): void {

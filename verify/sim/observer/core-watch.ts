@@ -5,6 +5,7 @@ import type { Core } from "../../../src/library/replica/engine/command-path.js";
 import type { Paxos } from "../../../src/paxos/paxos.js";
 import type { Ballot, ReplicaId, Slot } from "../../../src/paxos/terms/ballot.js";
 import type { Event } from "../../../src/paxos/terms/event.js";
+import type { HealthSurvey } from "../../../src/paxos/terms/health.js";
 import type { Memberships } from "../../../src/paxos/terms/membership.js";
 import { encodeChange } from "../../../src/paxos/terms/membership-change.js";
 import type { LogRecord, Notice, Outbox, Synced } from "../../../src/paxos/terms/outbox.js";
@@ -90,6 +91,14 @@ export class CoreWatch implements Core {
 
   knowsToBeFull(replica: ReplicaId): boolean {
     return this.paxos.knowsToBeFull(replica);
+  }
+
+  knowsToBeUnready(replica: ReplicaId, now: number): boolean {
+    return this.paxos.knowsToBeUnready(replica, now);
+  }
+
+  health(now: number): HealthSurvey {
+    return this.paxos.health(now);
   }
 
   waitsToVote(now: number): boolean {

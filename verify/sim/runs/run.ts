@@ -11,6 +11,7 @@ import type { Recorded } from "../observer/execution-order.js";
 import { executionOrderOf } from "../observer/execution-order.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { checkGuardedWrites } from "../observer/guarded-writes.js";
+import { outlastAilingMember } from "../trials/ailing-member.js";
 import { keepBusy } from "../trials/busy-cluster.js";
 import { outliveChanges, outliveLosses } from "../trials/gone-for-good.js";
 import { HealedCore } from "../trials/healed-core.js";
@@ -159,6 +160,7 @@ class Run {
     await formInVain(this.world);
     if (this.world.violation === null) await keepBusy(this.world);
     if (this.world.violation === null) await outlastSickness(this.world);
+    if (this.world.violation === null) await outlastAilingMember(this.world);
     if (this.world.violation !== null) return;
     const { hasLeaderLease } = this.schedule;
     if (hasLeaderLease) skewClocks(this.world);

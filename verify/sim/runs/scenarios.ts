@@ -88,6 +88,7 @@ export const SCENARIOS: Scenarios = {
     memberChange: "a member is replaced",
     replacesTwice: true,
   },
+  "ailing-member": { ...PLAIN, fault: MILD_FAULTS, hasAilingMember: true },
   "failed-replacement": { ...PROBES, hasWitness: true, repair: "replace twice" },
   "partial-cuts": { ...PROBES, hasWitness: false, cutsPartly: true },
   "damage-at-rest": { ...PROBES, hasWitness: false, hidesEnd: true, damagesRecords: true },

@@ -136,7 +136,10 @@ export async function sickMember(options: Omit<WorldOptions, "replicas">, drawn:
 }
 
 /** Returns the member that is to fall sick; null if the cluster does not get that far. */
-async function setUp(world: World, { leaseMs, role }: Case): Promise<Host | null> {
+export async function setUp(
+  world: World,
+  { leaseMs, role }: Pick<Case, "leaseMs" | "role">,
+): Promise<Host | null> {
   const hosts = [...world.hosts.values()];
   for (const host of hosts) host.start();
   await world.run(SETUP_MS, () => hosts.every(({ core }) => core !== null && core.leader !== 0));

@@ -34,6 +34,9 @@ const GOOD: DiskManners = {
   misdirected: 0,
 };
 
+/** What can stay wrong with a disk that gives no error. */
+export type DiskAilment = "hangs" | "isHundredTimesSlower";
+
 /** The slowest clock needs at most this much true time per unit of local time. */
 const SLOWEST_CLOCK = 1.25;
 const SECTOR = 512;
@@ -66,6 +69,9 @@ export class SimDisk {
   /** Called when a process has made the names of the files durable. */
   onDirectorySync: () => void;
   #life: ProcessLife | null;
+  #ailment: DiskAilment | null = null;
+  /** The operations of the running process that wait for a hung disk, oldest first. */
+  #hung: (() => void)[] = [];
 
   constructor(random: Random, reached: (what: string) => void, queue: EventQueue) {
     this.#random = random;
@@ -81,8 +87,10 @@ export class SimDisk {
     this.#life = null;
     this.unsynced = new UnsyncedWrites();
     this.memory = new MemoryDisk({
-      schedule: (operation, bytes, task) => {
-        const { slowness, bytesPerMs } = this.manners;
+      schedule: (operation, bytes, work) => {
+        const { bytesPerMs } = this.manners;
+        const slowness = this.#slowness;
+        const task = this.#unlessHung(work);
         let ms = operation === "sync" ? slowness * (0.5 + random.next()) : slowness * (0.1 + bytes / 65536);
         if (bytesPerMs < Number.POSITIVE_INFINITY) {
           this.#writtenAt =
@@ -102,6 +110,23 @@ export class SimDisk {
         return new Error(`EIO: i/o error, ${operation}`);
       },
     });
+  }
+
+  /** Unlike `manners`, an ailment stays until this is called with null. */
+  setAilment(ailment: DiskAilment | null): void {
+    this.#ailment = ailment;
+    for (const task of this.#hung.splice(0)) this.#life?.defer(this.#unlessHung(task));
+  }
+
+  get #slowness(): number {
+    return this.manners.slowness * (this.#ailment === "isHundredTimesSlower" ? 100 : 1);
+  }
+
+  #unlessHung(task: () => void): () => void {
+    return () => {
+      if (this.#ailment === "hangs") this.#hung.push(task);
+      else task();
+    };
   }
 
   heal(): void {
@@ -136,10 +161,11 @@ export class SimDisk {
   /** Runs the task a little later, or never if the process dies first. */
   #run<T>(life: ProcessLife, task: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      life.after(this.manners.slowness * (0.5 + this.#random.next()), () => {
+      const start = (): void => {
         this.#queue.isStirred = true;
         task().then(resolve, reject);
-      });
+      };
+      life.after(this.#slowness * (0.5 + this.#random.next()), this.#unlessHung(start));
     });
   }
 
@@ -254,6 +280,7 @@ export class SimDisk {
   /** Called when the process that used the disk has died, alone or with the power. */
   end(isPowerLoss: boolean, tears: boolean): void {
     this.#life = null;
+    this.#hung = [];
     if (isPowerLoss) this.memory.crash(tears ? this.#random : null);
     else this.memory.kill();
   }

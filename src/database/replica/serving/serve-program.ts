@@ -138,6 +138,9 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
       if (isRaised) context.raiseAlarm(alarm);
       else context.alarms.delete(alarm);
     },
+    setCanTakeOver(canTakeOver) {
+      replica.canTakeOver = canTakeOver;
+    },
     measure() {
       updates.invalidate();
       const fileBytes = context.hasState ? context.pages.current.size : null;

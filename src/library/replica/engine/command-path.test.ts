@@ -32,6 +32,8 @@ function fixture(step: Step, isProposing = true) {
     holdsLease: () => false,
     mayRefuse: () => false,
     knowsToBeFull: () => false,
+    knowsToBeUnready: () => false,
+    health: () => ({ toleratedFailures: 0, ailing: [] }),
     waitsToVote: () => false,
   };
   const requests: Event[] = [];

@@ -9,6 +9,7 @@
 import { empty } from "../../../base/empty.js";
 import type { Ballot, ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
+import type { HealthSurvey } from "../../../paxos/terms/health.js";
 import type { Memberships } from "../../../paxos/terms/membership.js";
 import type { ChosenEntry, Message } from "../../../paxos/terms/message.js";
 import {
@@ -42,6 +43,8 @@ export interface Core {
   holdsLease(now: number): boolean;
   mayRefuse(replica: ReplicaId, now: number): boolean;
   knowsToBeFull(replica: ReplicaId): boolean;
+  knowsToBeUnready(replica: ReplicaId, now: number): boolean;
+  health(now: number): HealthSurvey;
   waitsToVote(now: number): boolean;
 }
 

@@ -5,6 +5,7 @@ import { type Genesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
+import { type Ailment, canVoteWith, type OwnHealth } from "../../../paxos/terms/health.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import { holdersOf, spareVoters } from "../../../paxos/terms/membership.js";
 import type { Message } from "../../../paxos/terms/message.js";
@@ -14,6 +15,7 @@ import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { Congestion, type CongestionPorts } from "../health/congestion.js";
+import { DiskWatch } from "../health/disk-watch.js";
 import { Divergence } from "../health/divergence.js";
 import { admitted } from "../health/growth.js";
 import { KeptState } from "../health/kept-state.js";
@@ -58,6 +60,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #logServer: LogServer;
   readonly #recall: LogRecall;
   readonly #standstill: Standstill;
+  readonly #diskWatch: DiskWatch;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
   readonly slowPeers: SlowPeers;
@@ -84,6 +87,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   #isLeaving = false;
   /** What the core was told last. */
   #lease: LeaseTerms | undefined;
+  #health: OwnHealth = { ailment: null, hasBacklog: false };
 
   /** The order matters: a part may use earlier ones at once, and the subscribers of the path are called in turn. */
   constructor(joined: Joining<C, R, Q, A>) {
@@ -94,6 +98,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.#firstRoster = firstRoster(this.genesis);
     this.#core = makeCore(joined);
     this.#standstill = this.#makeStandstill();
+    this.#diskWatch = new DiskWatch({ electionMs: joined.context.options.electionMs, log: opened.wal });
     this.congestion = new Congestion(this.#links);
     this.lag = this.#makeLag();
     this.upgrade = this.#makeUpgradeGate();
@@ -172,6 +177,24 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.lag.follow(executor.appliedUpTo, this.#core.heardUpTo + Number(isPaused));
   }
 
+  /** Tells the core when this replica's health has changed. The core itself knows of a full disk and a fence (E9). */
+  #followHealth(): void {
+    const { clock, electionMs } = this.#joined.context.options;
+    this.#diskWatch.check(clock.now());
+    const ailment = this.#ailment;
+    const hasBacklog = !this.isWitness && this.lag.ms > electionMs;
+    if (ailment === this.#health.ailment && hasBacklog === this.#health.hasBacklog) return;
+    this.#health = { ailment, hasBacklog };
+    this.#path.post({ kind: "health", health: this.#health });
+  }
+
+  get #ailment(): Ailment | null {
+    if (this.#diskWatch.isSlow) return "slowDisk";
+    if (this.#fence !== null || this.#joined.lostData.rebuildingUpTo > 0) return "badState";
+    if (this.lag.reason !== null) return "farBehind";
+    return this.canTakeOver() ? null : "unfit";
+  }
+
   #makeUpgradeGate(): UpgradeGate {
     const { context, opened, peers } = this.#joined;
     const { options, events } = context;
@@ -203,6 +226,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onStep: () => {
         this.#standstill.check();
         this.#followLag();
+        this.#followHealth();
         this.#recall.follow(this.#core.chosenUpTo);
         if (executor.digestAtRest()) clock.soon(() => this.#path.execute());
         timer.rearm();
@@ -576,11 +600,14 @@ export class Running<C, R, Q, A> implements Phase<C> {
 
   /** While it returns false, this replica does not claim the leadership for its priority. */
   wantsToLead = (): boolean => true;
+  /** While it returns false, the status does not count on this replica to take over from one that fails. */
+  canTakeOver = (): boolean => true;
 
   get #isFitToLead(): boolean {
     const { peers, opened } = this.#joined;
     const isConnected = peers.toleratedFailures >= 0 && peers.linked.includes(this.leader);
-    return isConnected && this.unsoundReason === null && !opened.space.isFull && !this.#isLeaving;
+    const canWrite = !opened.space.isFull && canVoteWith(this.#health.ailment);
+    return isConnected && this.unsoundReason === null && canWrite && !this.#isLeaving;
   }
 
   /** The settings name the quorums of a new cluster. After that, they are in the log. */
@@ -687,6 +714,11 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.leader === 0 ? null : this.lag.reason;
   }
 
+  get diskWaitMs(): number {
+    const { context, opened } = this.#joined;
+    return Math.max(0, context.options.clock.now() - opened.wal.pace.busySince);
+  }
+
   get incarnation(): number {
     return this.#joined.opened.identity.incarnation;
   }
@@ -724,6 +756,19 @@ export class Running<C, R, Q, A> implements Phase<C> {
     if (to !== 0) return this.#core.mayRefuse(to, clock.now());
     const others = holdersOf(this.#core.memberships.newest.membership).filter((voter) => voter !== id);
     return this.canBeReplaced && others.every((voter) => this.mayRefuse(voter));
+  }
+
+  /**
+   * Whether `to`, or if that is 0 every other replica, ails or has much to execute (E11). That is no reason to wait if
+   * this leader is no better off.
+   */
+  isUnready(to: ReplicaId): boolean {
+    const { id, clock } = this.#joined.context.options;
+    const now = clock.now();
+    if (this.#health.hasBacklog || this.#core.knowsToBeUnready(id, now)) return false;
+    const candidates = to === 0 ? holdersOf(this.#core.memberships.newest.membership) : [to];
+    const others = candidates.filter((voter) => voter !== id);
+    return this.canBeReplaced && others.every((voter) => this.#core.knowsToBeUnready(voter, now));
   }
 
   /** Whether `to` could not take commands that add data, although this leader can. */
@@ -778,6 +823,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     const { lease } = this.roster;
     const now = this.#joined.context.options.clock.now();
     const isHeld = core.holdsLease(now);
+    const { toleratedFailures, ailing } = core.health(now);
     return {
       ...joined,
       role: core.isLeading ? "leader" : "follower",
@@ -793,7 +839,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
       ...(this.upgrade.reason !== null && { waitsForUpgrade: true }),
       isFenced: divergence.isFenced,
       copyProgress: this.#transfer.copyProgress,
-      toleratedFailures: Math.max(0, this.#joined.peers.toleratedFailures),
+      toleratedFailures,
+      ...(ailing.length > 0 && { ailingVoters: ailing }),
       alarms: [
         ...divergence.alarms,
         ...joined.alarms,

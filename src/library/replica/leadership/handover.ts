@@ -17,6 +17,7 @@ export interface Leadership {
   readonly roster: Roster;
   readonly voters: readonly ReplicaId[];
   mayRefuse(to: ReplicaId): boolean;
+  isUnready(to: ReplicaId): boolean;
   lacksSpace(to: ReplicaId): boolean;
   transfer(to: ReplicaId): void;
   leave(): void;
@@ -32,11 +33,15 @@ type HandingReplica = LocalReplica & {
   checkOpen(): void;
 };
 
-/** `leadership` is null until the replica takes part. `to` is 0 for the most suitable replica. */
+/**
+ * `leadership` is null until the replica takes part. `to` is 0 for the most suitable replica. A successor with a
+ * backlog would do nothing else for a while, so a transfer waits for it to be ready, unless it is urgent (E11).
+ */
 export async function transferLeadership(
   replica: HandingReplica,
   leadership: Leadership | null,
   to: ReplicaId,
+  urgency: "whenReady" | "urgent",
 ): Promise<void> {
   const { id, clock, heartbeatMs, requestTimeoutMs, wording } = replica.options;
   const { voters } = replica;
@@ -62,12 +67,20 @@ export async function transferLeadership(
   if (leadership.lacksSpace(to))
     throw refusal(say`the disk of ${replicaOf(to)} is full, so it would refuse writes: choose another one`);
   const successor = to === 0 ? "the successor" : replicaOf(to);
-  for (let ms = 0; leadership.mayRefuse(to) && replica.isOpen; ms += heartbeatMs) {
-    if (ms >= requestTimeoutMs) {
-      throw refusal(
-        say`${successor} cannot take over yet: it does not answer the leader, or has just started and waits for an earlier leader's lease to end; try again later`,
-      );
-    }
+  const obstacle = (): string | null => {
+    if (leadership.mayRefuse(to))
+      return "it does not answer the leader, or has just started and waits for an earlier leader's lease to end";
+    if (urgency === "whenReady" && leadership.isUnready(to))
+      return "it has many commands left to execute, or the status lists it as ailing";
+    return null;
+  };
+  for (
+    let ms = 0, reason = obstacle();
+    reason !== null && replica.isOpen;
+    ms += heartbeatMs, reason = obstacle()
+  ) {
+    if (ms >= requestTimeoutMs)
+      throw refusal(say`${successor} cannot take over yet: ${reason}; try again later`);
     await sleep(clock, heartbeatMs);
   }
   replica.checkOpen();

@@ -158,6 +158,7 @@ export class PreferredLeader {
     const waitMs = this.#steadyMs(id) - fitMs;
     this.#applicants.set(id, { at: now, waitMs });
     if (waitMs > 0 || this.#isBetterOneDue(id) || this.#leadership.mayRefuse(id)) return;
+    if (this.#leadership.isUnready(id)) return;
     this.#applicants.clear();
     this.#successor = id;
     this.#handedOver = this.#leadership.ballot;

@@ -32,6 +32,8 @@ export interface CopyReport {
   readonly identity: Identity | null;
   /** It votes, and its state can be read. */
   readonly isServing: boolean;
+  /** Only from the leader: the figure of its status. Releases before 0.10.0 lack it. */
+  readonly toleratedFailures?: number;
   /** A replica id; 0 if it knows none. */
   readonly leader: number;
   readonly ballot: number;

@@ -2,7 +2,7 @@
 import type { PaxosState } from "../../state.js";
 import { makesPhase2Quorum } from "../../terms/membership.js";
 import type { Outbox } from "../../terms/outbox.js";
-import { transferLeadership } from "../transfer/steps.js";
+import { transferToBest } from "../transfer/steps.js";
 
 /**
  * A full replica that leads again after a transfer has found no other replica that can lead. Each attempt interrupts
@@ -50,7 +50,7 @@ function transferToFreeDisk(p: PaxosState, now: number, out: Outbox): void {
   const { acked, full, synced } = p.heartbeats;
   const withSpace = p.others.filter((peer) => acked.has(peer) && !full.has(peer));
   withSpace.sort((a, b) => (synced.get(b) ?? 0) - (synced.get(a) ?? 0));
-  if (!withSpace.some((peer) => transferLeadership(p, peer, now, out))) return;
+  if (!transferToBest(p, withSpace, now, out)) return;
   diskSpace.nextTransferAt = now + Math.min(p.electionMs * 2 ** diskSpace.transfers, MAX_TRANSFER_WAIT_MS);
   diskSpace.transfers += 1;
 }

@@ -5,7 +5,7 @@ import { stepDown } from "../../steps/step-down.js";
 import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import type { StateDigest } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
-import { transferLeadership } from "../transfer/steps.js";
+import { transferToBest } from "../transfer/steps.js";
 
 /** In units of T: if digests differ, how long to wait for missing ones before reporting that no majority agrees. */
 const DIGEST_TIMEOUT = 4;
@@ -80,7 +80,7 @@ function clearDivided({ digests }: PaxosState, out: Outbox): void {
 export function onFenced(p: PaxosState, members: readonly ReplicaId[], now: number, out: Outbox): void {
   p.digests.isFenced = true;
   p.digests.forget(p.self);
-  if (members.some((member) => member !== p.self && transferLeadership(p, member, now, out))) return;
+  if (transferToBest(p, members, now, out)) return;
   if (p.proposer.phase !== "idle") stepDown(p, now, "later");
 }
 

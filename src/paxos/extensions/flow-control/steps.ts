@@ -4,8 +4,9 @@ import type { Proposal } from "../../roles/proposer.js";
 import type { PaxosState } from "../../state.js";
 import { startPrepare } from "../../steps/phase-1.js";
 import { sendAccepts } from "../../steps/phase-2.js";
-import type { ReplicaId } from "../../terms/ballot.js";
+import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import type { Outbox } from "../../terms/outbox.js";
+import { quorumWithSlot } from "../health/hooks.js";
 import { transferLeadership } from "../transfer/steps.js";
 import { isWitness } from "../witness/hooks.js";
 import { SLOWEST_BYTES_PER_MS } from "./retransmit-timeout.js";
@@ -83,7 +84,7 @@ function onSlowDisk(p: PaxosState, now: number, out: Outbox): void {
   const { own } = p.flows;
   const { slot } = own.parcels[0]!;
   const text = `the disk of this leader is too slow: it is still writing slot ${slot}`;
-  const quickest = !own.isFull ? 0 : quickestDisk(p, own.age(now) / MUCH_SLOWER, now);
+  const quickest = !own.isFull ? 0 : quickestDisk(p, slot, own.age(now) / MUCH_SLOWER, now);
   if (quickest !== 0 && transferLeadership(p, quickest, now, out)) {
     out.notices.push({ kind: "alarm", text: `${text}; another voter takes over the leadership` });
   } else if (p.flowControl.slowDiskSlot !== slot && !p.diskSpace.isFull) {
@@ -92,14 +93,15 @@ function onSlowDisk(p: PaxosState, now: number, out: Outbox): void {
   }
 }
 
-/** The connected replica with the fastest disk, if that disk takes less than `ms`; otherwise 0. */
-function quickestDisk(p: PaxosState, ms: number, now: number): ReplicaId {
+/** Of the voters that have synced `slot`, the one with the fastest disk, if that takes less than `ms`; otherwise 0. */
+function quickestDisk(p: PaxosState, slot: Slot, ms: number, now: number): ReplicaId {
   let quickest: ReplicaId = 0;
   let least = ms;
-  for (const peer of p.others) {
+  // A hung disk can look quick, because its values count as lost and are then no longer in flight (E10).
+  for (const peer of quorumWithSlot(p, slot, now)) {
     const progress = p.flows.to(peer);
     const delay = Math.max(progress.lately, progress.age(now));
-    if (delay >= least || !p.election.linked.has(peer) || isWitness(p, peer)) continue;
+    if (delay >= least || isWitness(p, peer)) continue;
     quickest = peer;
     least = delay;
   }

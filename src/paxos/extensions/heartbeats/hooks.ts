@@ -1,9 +1,11 @@
 // Sending heartbeats, at the leader.
 import type { PaxosState } from "../../state.js";
 import type { ReplicaId } from "../../terms/ballot.js";
+import type { HealthSurvey } from "../../terms/health.js";
 import type { HeartbeatMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
 import { emptyAbove, ruleOutLostVotes } from "../damage/hooks.js";
+import { takeSurvey } from "../health/hooks.js";
 import { withLeaseRequest } from "../leases/hooks.js";
 
 /**
@@ -15,6 +17,7 @@ const QUORUM_ONLY = 0.1;
 export function start(p: PaxosState, now: number, out: Outbox): void {
   const promised = p.proposer.phaseOne.reports.map((report) => report.replica);
   p.heartbeats.start(promised, now);
+  p.health.reports.clear();
   sendHeartbeat(p, now, out);
 }
 
@@ -26,7 +29,8 @@ export function noteCommitIndexSent(p: PaxosState): void {
 /** Starts a round of heartbeats to every replica. */
 export function sendHeartbeat(p: PaxosState, now: number, out: Outbox): void {
   noteCommitIndexSent(p);
-  sendRound(p, p.heartbeats.begin(now, p.heartbeatMs), p.audience, now, out);
+  const survey = p.health.sendsSurvey ? takeSurvey(p, now) : null;
+  sendRound(p, p.heartbeats.begin(now, p.heartbeatMs), p.audience, survey, now, out);
 }
 
 /** A quorum is enough to confirm reads, so rounds in quick succession go only to the voters that answer first (R1). */
@@ -39,11 +43,18 @@ export function sendReadRound(p: PaxosState, now: number, out: Outbox): void {
     sendHeartbeat(p, now, out);
   } else {
     // A round for every replica follows after `interval`, in case these voters do not answer.
-    sendRound(p, heartbeats.beginForQuorum(now, interval), quorum, now, out);
+    sendRound(p, heartbeats.beginForQuorum(now, interval), quorum, null, now, out);
   }
 }
 
-function sendRound(p: PaxosState, round: number, to: readonly ReplicaId[], now: number, out: Outbox): void {
+function sendRound(
+  p: PaxosState,
+  round: number,
+  to: readonly ReplicaId[],
+  survey: HealthSurvey | null,
+  now: number,
+  out: Outbox,
+): void {
   const { ballot } = p.proposer;
   const { chosenUpTo } = p.learner;
   const message: HeartbeatMessage = {
@@ -55,6 +66,7 @@ function sendRound(p: PaxosState, round: number, to: readonly ReplicaId[], now: 
     emptyAbove: emptyAbove(p),
     full: p.diskSpace.isQuorumFull,
     digests: p.digests.newest(p.membership.voters),
+    ...(survey !== null && { survey }),
   };
   // The leader's own log may have lost its tail too, and the leader does not receive its own heartbeats (A8).
   ruleOutLostVotes(p, message, out);

@@ -9,6 +9,7 @@ import type { Outbox } from "../../terms/outbox.js";
 import { needsNewBallot, ruleOutByHeartbeat } from "../damage/hooks.js";
 import { boostBallot } from "../damage/steps.js";
 import { onDigest, onDigests } from "../divergence/steps.js";
+import { ownReport } from "../health/hooks.js";
 import { isBarred } from "../leases/hooks.js";
 import { countGrant, grantLease } from "../leases/steps.js";
 import { confirmReads } from "../reads/steps.js";
@@ -39,6 +40,10 @@ export function onHeartbeat(
   onCommitIndex(p, from, m, now, out);
   onDigests(p, m.digests, now, out);
   p.diskSpace.isQuorumFull = m.full;
+  if (m.survey !== undefined) {
+    p.health.survey = m.survey;
+    p.health.surveyBallot = m.ballot;
+  }
   // While this replica has granted a lease to another leader, it ignores this leader's values. It stays silent, so that
   // the leader counts on it neither as a voter nor as a successor (R3).
   if (isBarred(p, m.ballot, now)) return;
@@ -53,6 +58,7 @@ export function onHeartbeat(
     digest: own?.digest ?? 0,
     damaged: needsNewBallot(p, m.ballot),
     full: p.diskSpace.isFull,
+    ...(m.survey !== undefined && { health: ownReport(p) }),
   };
   const leaseUntil = grantLease(p, m, now, out);
   out.send([from], leaseUntil === null ? ack : { ...ack, leaseUntil });
@@ -78,6 +84,7 @@ export function onHeartbeatAck(
   const isVoter = p.others.includes(from);
   // A learner casts no votes, so its damaged log must not make the leader take a new ballot (A8).
   p.heartbeats.acknowledge(from, m.round, isVoter ? m : { ...m, damaged: false });
+  if (m.health !== undefined) p.health.reports.set(from, m.health);
   countGrant(p, from, m);
   confirmReads(p, out);
   boostBallot(p, now, out);

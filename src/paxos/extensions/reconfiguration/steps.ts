@@ -6,7 +6,7 @@ import { canSettle, type Membership } from "../../terms/membership.js";
 import { encodeChange } from "../../terms/membership-change.js";
 import type { Outbox } from "../../terms/outbox.js";
 import type { Value } from "../../terms/value.js";
-import { transferLeadership } from "../transfer/steps.js";
+import { transferToBest } from "../transfer/steps.js";
 
 /** Queues a new membership. Does nothing if this replica does not lead, or if another change is in progress. */
 export function changeMembers(p: PaxosState, membership: Membership): void {
@@ -50,7 +50,7 @@ export function watch(p: PaxosState, now: number, out: Outbox): void {
     out.notices.push({ kind: "settled", from });
   }
   if (membership.voters.includes(p.self)) return;
-  for (const voter of synced) if (transferLeadership(p, voter, now, out)) return;
+  transferToBest(p, synced, now, out);
 }
 
 /** At the leader: the slot up to which the disk of `replica` shows everything as chosen, as far as it has said so. */

@@ -8,8 +8,10 @@ import type { PaxosState } from "../../state.js";
 import { startPrepare } from "../../steps/phase-1.js";
 import { stepDown } from "../../steps/step-down.js";
 import { NO_BALLOT, type ReplicaId, replicaOf } from "../../terms/ballot.js";
+import { canVoteWith } from "../../terms/health.js";
 import type { TransferMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
+import { ailmentOf, isReady } from "../health/hooks.js";
 import { isWitness } from "../witness/hooks.js";
 
 /** Steps down in favour of `to`, or of the best successor if `to` is 0. Returns false if nobody can take over. */
@@ -26,9 +28,31 @@ export function transferLeadership(p: PaxosState, to: ReplicaId, now: number, ou
 }
 
 /**
- * Chooses among the connected voters with a state; 0 if there is none. Free disk space counts most (F29). A granted
- * lease comes next, because it shows that the voter is not bound to an earlier leader (R5). Among equals, the voter
- * that was heard last wins.
+ * Steps down in favour of the healthiest of `candidates`, or among equals the first. It never waits for one to become
+ * ready (E11). Returns false if none can take over.
+ */
+export function transferToBest(
+  p: PaxosState,
+  candidates: readonly ReplicaId[],
+  now: number,
+  out: Outbox,
+): boolean {
+  const bestFirst = candidates.toSorted((a, b) => healthRank(p, b, now) - healthRank(p, a, now));
+  return bestFirst.some((candidate) => transferLeadership(p, candidate, now, out));
+}
+
+/** Higher is better. A full disk still takes deletions (F29), but a voter with a hung disk could not even prepare. */
+function healthRank(p: PaxosState, voter: ReplicaId, now: number): number {
+  if (isReady(p, voter, now)) return 3;
+  const ailment = ailmentOf(p, voter, now);
+  if (canVoteWith(ailment)) return 2;
+  return ailment === "fullDisk" ? 1 : 0;
+}
+
+/**
+ * Chooses among the connected voters with a state; 0 if there is none. Health counts most (E11). A granted lease comes
+ * next, because it shows that the voter is not bound to an earlier leader (R5). Among equals, the voter that was heard
+ * last wins.
  */
 function chooseSuccessor(p: PaxosState, wanted: ReplicaId, now: number): ReplicaId {
   let successor: ReplicaId = 0;
@@ -38,7 +62,7 @@ function chooseSuccessor(p: PaxosState, wanted: ReplicaId, now: number): Replica
     if (!p.election.linked.has(voter) || (wanted !== 0 && voter !== wanted)) continue;
     if (!p.membership.voters.includes(voter) || isWitness(p, voter)) continue;
     const heardAt = p.heartbeats.ackedSentAt.get(voter) ?? Number.NEGATIVE_INFINITY;
-    const fitness = (p.heartbeats.full.has(voter) ? 0 : 2) + (p.lease.isGrantedBy(voter, now) ? 1 : 0);
+    const fitness = 2 * healthRank(p, voter, now) + (p.lease.isGrantedBy(voter, now) ? 1 : 0);
     if (successor === 0 || (fitness === bestFitness ? heardAt > bestHeardAt : fitness > bestFitness)) {
       successor = voter;
       bestFitness = fitness;

@@ -1,0 +1,100 @@
+// What is known about the health of each replica, and what follows from it for the cluster.
+import type { PaxosState } from "../../state.js";
+import type { ReplicaId, Slot } from "../../terms/ballot.js";
+import {
+  type AilingVoter,
+  type Ailment,
+  canVoteWith,
+  type HealthReport,
+  type HealthSurvey,
+} from "../../terms/health.js";
+import { holdersOf, isPhase1Quorum, type Membership, spareVoters } from "../../terms/membership.js";
+
+/** In units of T. A shorter silence may be a pause for garbage collection, which must not change the status. */
+const MAX_SILENCE = 4;
+
+/** The worst ailment of this replica. The core knows of some, and the program has told it of the others. */
+export function ownAilment({ diskSpace, health, acceptor, digests }: PaxosState): Ailment | null {
+  if (diskSpace.isFull) return "fullDisk";
+  if (!canVoteWith(health.own.ailment)) return health.own.ailment;
+  if (acceptor.isFreeFaulty) return "damagedLog";
+  return digests.isFenced ? "badState" : health.own.ailment;
+}
+
+/** What a follower tells the leader. */
+export function ownReport(p: PaxosState): HealthReport {
+  return { ailment: ownAilment(p), hasBacklog: p.health.own.hasBacklog, spareLinks: spareLinks(p) };
+}
+
+function spareLinks({ memberships, self, election }: PaxosState): number {
+  return Math.max(0, spareVoters(memberships.newest.membership, [self, ...election.linked]));
+}
+
+/** At the leader: the worst ailment of `replica`; null if none is known. */
+export function ailmentOf(p: PaxosState, replica: ReplicaId, now: number): Ailment | null {
+  if (replica === p.self) return ownAilment(p);
+  if (!p.election.linked.has(replica)) return "unreachable";
+  const heardAt = p.heartbeats.ackedSentAt.get(replica) ?? p.proposer.startedAt;
+  if (now - heardAt > MAX_SILENCE * p.electionMs) return "silent";
+  // A follower of an older release sends no report, but it does say whether its disk is full.
+  return p.heartbeats.full.has(replica) ? "fullDisk" : (p.health.reports.get(replica)?.ailment ?? null);
+}
+
+/** At the leader: whether `replica` could begin the work of a leader at once (E11). */
+export function isReady(p: PaxosState, replica: ReplicaId, now: number): boolean {
+  const ailment = ailmentOf(p, replica, now);
+  // What makes a replica unfit for a product's own role, such as owning a volume, does not concern its leading.
+  return (ailment === null || ailment === "unfit") && p.health.reports.get(replica)?.hasBacklog !== true;
+}
+
+/**
+ * At the leader: the other voters that can vote and whose disks show `slot` as chosen. There are none unless they are a
+ * phase-1 quorum, which can elect a leader without this replica's disk (E10).
+ */
+export function quorumWithSlot(p: PaxosState, slot: Slot, now: number): ReplicaId[] {
+  const voters = p.others.filter(
+    (peer) => (p.heartbeats.synced.get(peer) ?? 0) >= slot && canVoteWith(ailmentOf(p, peer, now)),
+  );
+  return isPhase1Quorum(p.membership, voters) ? voters : [];
+}
+
+/** At the leader: the health of the cluster (E9). */
+export function takeSurvey(p: PaxosState, now: number): HealthSurvey {
+  const ailing: AilingVoter[] = [];
+  let toleratedFailures = Number.POSITIVE_INFINITY;
+  for (const id of [p.self, ...p.others]) {
+    const ailment = ailmentOf(p, id, now);
+    if (ailment !== null && (id !== p.self || p.isVoter)) ailing.push({ id, ailment });
+    // The leader may be the next to fail, and then it matters whom the followers can reach.
+    const spare = canVoteWith(ailment) ? p.health.reports.get(id)?.spareLinks : undefined;
+    toleratedFailures = Math.min(toleratedFailures, spare ?? toleratedFailures);
+  }
+  // During a change of the voters, the cluster needs both memberships.
+  for (const membership of [p.membership, p.memberships.newest.membership]) {
+    toleratedFailures = Math.min(toleratedFailures, toleratedBy(membership, ailing));
+  }
+  return { toleratedFailures: Math.max(0, toleratedFailures), ailing: ailing.sort((a, b) => a.id - b.id) };
+}
+
+/** After the failures, a quorum must be left that can vote, and one voter with a state that has no ailment at all. */
+function toleratedBy(membership: Membership, ailing: readonly AilingVoter[]): number {
+  const ailmentOfVoter = (voter: ReplicaId): Ailment | null =>
+    ailing.find(({ id }) => id === voter)?.ailment ?? null;
+  const voting = membership.voters.filter((voter) => canVoteWith(ailmentOfVoter(voter)));
+  const sound = holdersOf(membership).filter((voter) => ailmentOfVoter(voter) === null);
+  return Math.min(spareVoters(membership, voting), sound.length - 1);
+}
+
+/**
+ * The health of the cluster as any replica reports it. A follower takes it from the leader, but lowers the figure at
+ * once if it loses a connection. Without a leader it promises nothing.
+ */
+export function knownSurvey(p: PaxosState, now: number): HealthSurvey {
+  if (p.isLeading) return takeSurvey(p, now);
+  if (!p.election.hearsLeader(now)) return { toleratedFailures: 0, ailing: [] };
+  const { survey, surveyBallot } = p.health;
+  // While a cluster is being upgraded, its leader sends no survey.
+  if (survey === null || surveyBallot !== p.election.leaderBallot)
+    return { toleratedFailures: spareLinks(p), ailing: [] };
+  return { ...survey, toleratedFailures: Math.min(survey.toleratedFailures, spareLinks(p)) };
+}

@@ -1,0 +1,25 @@
+// Health. A replica can stay connected and yet be of no use: its disk hangs, or it is minutes behind. Without this
+// extension, such a replica would keep leading, or be chosen as a successor, and the status would count on it.
+//
+// So each follower reports its health with its acknowledgements. The leader concludes how many more failures the
+// cluster can survive, and tells all replicas with its heartbeats (E9). An ailing leader lets a sound replica lead
+// (E10), and every transfer prefers a successor that is ready (E11). Only liveness depends on this.
+import { type Ballot, NO_BALLOT, type ReplicaId } from "../../terms/ballot.js";
+import type { HealthReport, HealthSurvey, OwnHealth } from "../../terms/health.js";
+
+export class Health {
+  /** Whether heartbeats carry a survey. They do once no replica has a release that would misread it (V7). */
+  sendsSurvey = false;
+  /** This replica's health, according to the last `health` event. */
+  own: OwnHealth = { ailment: null, hasBacklog: false };
+  /** At the leader: the latest report of each follower at the current ballot. */
+  reports = new Map<ReplicaId, HealthReport>();
+  /** At a follower: the latest survey that it has heard; null if there was none. */
+  survey: HealthSurvey | null = null;
+  /** The ballot of the leader that has sent `survey`. A survey of an earlier leader says nothing. */
+  surveyBallot: Ballot = NO_BALLOT;
+
+  copy(): Health {
+    return Object.assign(new Health(), this, { reports: new Map(this.reports) });
+  }
+}
