@@ -263,3 +263,25 @@ test("a command that is forwarded again while the leader still holds it is propo
   cluster.step(1, { kind: "message", from: 2, message: forward });
   assert.equal(proposed().length, 1);
 });
+
+test("E4: a candidate that is far behind waits to catch up, also if another one won while it waited before", () => {
+  const cluster = new Cluster({ replicas: 3, alpha: 2, autoSync: true });
+  const T = cluster.core(3).state.electionMs;
+  /** Lets replica 3 win a pre-vote, and returns whether it prepares at once. */
+  const preparesAtOnce = (): boolean => {
+    cluster.now += 3 * T;
+    cluster.flying = [];
+    cluster.step(3, { kind: "behind", from: 1, upTo: 100 });
+    cluster.pass(3, 2, "canvass");
+    cluster.pass(2, 3, "canvassReply");
+    assert.ok(
+      cluster.core(3).state.election.isElectable(cluster.core(3).state.membership) ||
+        cluster.core(3).isProposing,
+    );
+    return cluster.core(3).isProposing;
+  };
+  assert.equal(preparesAtOnce(), false);
+  cluster.electBy(1, 2);
+  cluster.pass(1, 3, "heartbeat");
+  assert.equal(preparesAtOnce(), false);
+});

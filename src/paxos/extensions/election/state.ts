@@ -72,7 +72,7 @@ export class Election {
   offeredWayAt = Number.NEGATIVE_INFINITY;
   /**
    * This replica has won a pre-vote, and waits until then for chosen values that it lacks (E4); 0 if it has not waited
-   * since its last prepare.
+   * since it last prepared or heard a leader.
    */
   catchUpUntil = 0;
   /** The leader in the last `leader` notice; 0 if there was none. */
@@ -119,6 +119,7 @@ export class Election {
     this.isSuspected = false;
     this.hasYielded = false;
     this.canvass = null;
+    this.catchUpUntil = 0;
     this.candidacyAt = now + this.chance.between(this.timeout, 2 * this.timeout);
   }
 
