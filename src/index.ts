@@ -2,6 +2,7 @@
 
 export type { CancelSignal } from "./base/cancel.js";
 export type { Distribution } from "./base/histogram.js";
+export type { WaitForDescriptors } from "./base/no-descriptors.js";
 export type { AdminOptions } from "./library/admin/admin-options.js";
 export { type AppliedCommand, type AppliedOptions, CommandsMissed } from "./library/api/applied.js";
 export type { EmbeddedReplica } from "./library/api/embed.js";

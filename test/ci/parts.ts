@@ -92,6 +92,7 @@ export const SHIFTS = {
       "test/system/package",
       "test/system/prepare-tree.",
       "test/system/process-state.",
+      "test/system/shortages.",
       "test/system/slow-names.",
       "verify/explore/",
       "verify/mutants/",

@@ -31,6 +31,8 @@ export async function listenForMonitors(
       `--listen-metrics-urls: cannot listen on ${url.text} (${messageOf(error)}): choose another address`,
     );
   });
+  // A monitor whose connection cannot be accepted notices that itself. Unheard, the error would end the process.
+  server.on("error", () => {});
 }
 
 /** Each new connection gets the certificate that is in the files by then. */

@@ -18,12 +18,12 @@ export const NO_NETWORK: ReplicaNetwork = {
 export function platformCheckingMembers(platform: Platform, setup: Setup): Platform {
   return {
     ...platform,
-    storage: (place) => (prepare) =>
+    storage: (place) => (prepare, wait) =>
       platform.storage(place)(async (disk, findNested) => {
         const prepared = await prepare(disk, findNested);
         checkMembers(setup, await readStored(disk));
         return prepared;
-      }),
+      }, wait),
   };
 }
 

@@ -3,6 +3,7 @@
 import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { formatSize } from "../../base/byte-size.js";
+import { lacksDescriptors } from "../../base/no-descriptors.js";
 import { pause } from "../../library/for-products/replicas.js";
 import { pagesFolder } from "../blocks/files/node-disk.js";
 import { type PageReplica, storeOf } from "./pages/machine.js";
@@ -40,9 +41,14 @@ export async function watchRoom(
 
 async function passingBytes(dataDir: string): Promise<number> {
   let bytes = 0;
-  for (const folder of [dataDir, pagesFolder(dataDir)])
-    for (const name of await readdir(folder))
-      if (PASSING.test(name)) bytes += await sizeOf(join(folder, name));
+  try {
+    for (const folder of [dataDir, pagesFolder(dataDir)])
+      for (const name of await readdir(folder))
+        if (PASSING.test(name)) bytes += await sizeOf(join(folder, name));
+  } catch (error) {
+    // The room is short, and the next look will tell whether that passes by itself.
+    if (!lacksDescriptors(error)) throw error;
+  }
   return bytes;
 }
 

@@ -20,6 +20,7 @@ export {
   syncDirectory,
   syncDirectoryNow,
 } from "../node/directory/file-names.js";
+export { checkDescriptors, checkDescriptorsForThread } from "../node/directory/free-descriptors.js";
 export { makeDirectory } from "../node/directory/make-directory.js";
 export { listenAt } from "../node/network/listen.js";
 export { checkToken, fingerprintOf, hasToken } from "../node/network/tokens.js";

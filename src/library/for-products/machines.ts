@@ -7,7 +7,13 @@ export { jsonMachine } from "../machine/json-machine.js";
 export { checkFunctions } from "../machine/json-options.js";
 export { stateBytes, stateBytesUpTo, stateIn } from "../machine/json-state.js";
 export { checkData, treeOf } from "../machine/json-value.js";
-export type { DurableState, ScrubStep, Stamp, StateMachine, StatePlace } from "../machine/machine.js";
+export type {
+  DurableState,
+  ScrubStep,
+  Stamp,
+  StateMachine,
+  StatePlace,
+} from "../machine/machine.js";
 export { conflictOfScripts, type MigrationLabel } from "../machine/manifest.js";
 export { MigrationFailed } from "../machine/migration-failed.js";
 export { isReservedName, NamedMethods } from "../machine/named-calls.js";

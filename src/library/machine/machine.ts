@@ -1,7 +1,9 @@
 // The interface of a replicated state machine, which users of the library implement. The same commands in the same
 // order must give the same state and results on every replica. Source: Schneider, "Implementing Fault-Tolerant
 // Services".
+
 import type { CancelSignal } from "../../base/cancel.js";
+import type { WaitForDescriptors } from "../../base/no-descriptors.js";
 import { shareErrors } from "../../base/shared-errors.js";
 
 /**
@@ -302,6 +304,8 @@ export interface StatePlace {
   readonly mustSync: boolean;
   /** Reports a problem that is found while opening, as a `fault` event. */
   readonly tell: (fault: string) => void;
+  /** Open files through this, also later, so that a lack of descriptors does not stop the replica. Tools omit it. */
+  readonly waitForDescriptors?: WaitForDescriptors;
 }
 
 /** The result of one call of `scrub`. */

@@ -17,6 +17,7 @@ import {
   wasRestoredFrom,
 } from "../replica/startup/restoring.js";
 import { WitnessMachine } from "../replica/state/witness-machine.js";
+import { waitingDisk } from "../wal/descriptor-wait.js";
 import type { Disk, DiskFile } from "../wal/disk.js";
 import { isPrefix, withPlainFile } from "./backup/places.js";
 import { databaseFile, isDatabase } from "./database-file.js";
@@ -61,7 +62,7 @@ export function embeddedStorage<C, R, Q, A>(
   options: EmbeddedStorageOptions<C, R, Q, A>,
 ): OpenStorage<C, R, Q, A> {
   const { id, cluster, dataDir, machine: source } = options;
-  return async (prepare) => {
+  return async (prepare, waitForDescriptors) => {
     const faults = [...options.faults];
     const tell = (fault: string) => void faults.push(fault);
     let releaseMachine = () => {};
@@ -72,7 +73,7 @@ export function embeddedStorage<C, R, Q, A>(
       const machine = typeof source === "function" ? await source(path, tell) : source;
       checkMachine(machine);
       releaseMachine = await claimMachine(machine, id);
-      await machine.durable?.openIn?.({ dataDir: path, mustSync: true, tell });
+      await machine.durable?.openIn?.({ dataDir: path, mustSync: true, tell, waitForDescriptors });
       return machine;
     };
     let restored: StateMachine<C, R, Q, A> | null = null;
@@ -114,7 +115,8 @@ export function embeddedStorage<C, R, Q, A>(
     };
     const prepareOrRestore = async (disk: Disk) => {
       if (options.storage === null) await assertUsable(resolve(dataDir));
-      if (options.restore !== null) restored = await restoreIfNeeded(disk, options.restore);
+      if (options.restore !== null)
+        restored = await restoreIfNeeded(waitingDisk(disk, waitForDescriptors), options.restore);
       const findNested = options.storage === null ? () => nestedMember(resolve(dataDir)) : undefined;
       ({ isWitness } = await prepare(disk, findNested));
     };
@@ -133,6 +135,7 @@ export function embeddedStorage<C, R, Q, A>(
         releaseMachine();
         return storage.release();
       };
+      faults.push(...(storage.faults ?? []));
       return { ...storage, release, faults };
     } catch (error) {
       releaseMachine();

@@ -1,6 +1,8 @@
 // What a replica does when its disk is full (D3, F29). This is not a failed write: nothing in a file that could not be
 // created has been promised to anyone.
+import { lacksDescriptors, NO_DESCRIPTORS } from "../../base/no-descriptors.js";
 import { alarmOfLimit, isNoSpace, noSpace } from "../../base/no-space.js";
+import { DescriptorWait } from "./descriptor-wait.js";
 import type { Disk } from "./disk.js";
 import { writeZeros } from "./zeros.js";
 
@@ -43,11 +45,12 @@ export interface SpaceEvents {
 const NOBODY: SpaceEvents = { onFault: () => {}, onWell: () => {}, onBroken: () => {} };
 
 /** What the status of a replica shows of its `DiskSpace`. */
-export type SpaceStatus = Pick<DiskSpace, "isFull" | "alarms" | "counters">;
+export type SpaceStatus = Pick<DiskSpace, "isFull" | "waitsForDescriptors" | "alarms" | "counters">;
 
 /** Before anything has been written. */
 export const UNTOUCHED_SPACE: SpaceStatus = {
   isFull: false,
+  waitsForDescriptors: false,
   alarms: [],
   counters: { fullDisks: 0, droppedForRoom: 0 },
 };
@@ -61,6 +64,8 @@ export const UNTOUCHED_SPACE: SpaceStatus = {
  * Once something has found no space, the disk counts as full until everything has some and the reserve is complete.
  */
 export class DiskSpace {
+  /** This wait shares the alarms and the end of the wait for space, but it refuses no commands. */
+  readonly descriptors: DescriptorWait;
   readonly #clock: SpaceClock;
   readonly #events: SpaceEvents;
   /** Where the reserve is; null if there is none. */
@@ -89,10 +94,15 @@ export class DiskSpace {
   constructor(clock: SpaceClock, events: SpaceEvents = NOBODY) {
     this.#clock = clock;
     this.#events = events;
+    this.descriptors = new DescriptorWait(clock, events);
   }
 
   get isFull(): boolean {
     return this.#fullFor !== "";
+  }
+
+  get waitsForDescriptors(): boolean {
+    return this.descriptors.isWaiting;
   }
 
   /** Whether the disk is full, and nobody waits for space any more. */
@@ -111,6 +121,7 @@ export class DiskSpace {
     if (this.isFull) alarms.push(this.#alarm);
     if (this.#isQuorumFull) alarms.push(QUORUM_FULL);
     if (this.#clock.now() < this.#snapshotFailedAt + SNAPSHOT_ALARM_MS) alarms.push(this.#snapshotAlarm);
+    if (this.waitsForDescriptors && !alarms.includes(NO_DESCRIPTORS)) alarms.push(NO_DESCRIPTORS);
     return alarms;
   }
 
@@ -224,7 +235,8 @@ export class DiskSpace {
 
   #serialized(step: () => Promise<boolean>): Promise<boolean> {
     this.#step = this.#step.then(step).catch((error: Error) => {
-      this.#events.onBroken(error);
+      // Only a stop ends the wait for a descriptor. The next start completes the reserve.
+      if (!lacksDescriptors(error)) this.#events.onBroken(error);
       return false;
     });
     return this.#step;
@@ -299,6 +311,7 @@ export class DiskSpace {
   /** Ends all waiting. Whoever waits tries once more, and fails if there is still no space. */
   endWaiting(): void {
     this.#isClosed = true;
+    this.descriptors.end();
     if (this.#timer !== null) this.#clock.cancel(this.#timer);
     this.#timer = null;
     this.#wake();

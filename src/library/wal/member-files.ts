@@ -9,6 +9,11 @@ export function isMemberFile(name: string): boolean {
   return OF_MEMBER.test(name);
 }
 
+/** Whether it is a segment or a copy of the promise. A commit waits for no other file. */
+export function isLogFile(name: string): boolean {
+  return /^(?:log-\d{10}|promise-[ab])$/.test(name);
+}
+
 /** Whether a person or a repair has put this file of a member aside. */
 export function isKeptCopy(name: string): boolean {
   return /\.(?:damaged|diverged|bak|old|orig|save)|~/.test(name);

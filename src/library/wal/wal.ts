@@ -135,9 +135,9 @@ export class Wal {
     return this.#compaction.compactedUpTo;
   }
 
-  /** Whether the log is waiting for disk space for its next segment. Until then, nothing appended is synced. */
+  /** Whether the log lacks disk space or a descriptor for its next segment. Until then, nothing appended is synced. */
   get isStuck(): boolean {
-    return this.#rolling.isWaiting && this.#space.isFull;
+    return this.#rolling.isWaiting && (this.#space.isFull || this.#space.waitsForDescriptors);
   }
 
   /** The size on disk in bytes. */

@@ -21,9 +21,9 @@ export function refusingOtherForm(
 ): Platform {
   return {
     ...platform,
-    storage: (options) => async (prepare) => {
+    storage: (options) => async (prepare, wait) => {
       const open = platform.storage(options);
-      if (options.dataDir !== dataDir) return open(prepare);
+      if (options.dataDir !== dataDir) return open(prepare, wait);
       // This comes before a restore, which would write an identity. If the folder cannot be read, `open` says why.
       const [listing] = await Promise.allSettled([folders.list(dataDir)]);
       if (listing.status === "fulfilled") checkForm(dataDir, listing.value, isSharded);
@@ -34,7 +34,7 @@ export function refusingOtherForm(
         const leftover = isSharded ? OBJECTS_NAME : PARTS;
         if (names.includes(leftover) && isUnused(names)) await folders.remove(join(dataDir, leftover));
         return prepared;
-      });
+      }, wait);
     },
   };
 }

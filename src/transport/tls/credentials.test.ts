@@ -1,7 +1,8 @@
 // What is reported about unusable certificate files, and how changed files are reloaded.
 import assert from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
-import { rmSync } from "node:fs";
+import fs, { rmSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import { CertificateError } from "./certificate-error.js";
@@ -133,6 +134,28 @@ test("so does the error for a key, a list of CAs or a revocation list", async (t
     [{ ...good, crl: folder.write("half.crl", crl + crl.slice(0, 200)) }, /half\.crl is not a CRL/],
   ]);
   await open({ ...good, ca: folder.write("both.crt", oldCa + folder.ca.cert) });
+});
+
+test("files that could not be opened for lack of descriptors are read again", async (t) => {
+  const folder = await CertificateFolder.make(t);
+  const news: News[] = [];
+  const credentials = await open({ ...folder.save("member", await folder.issue()), ca: folder.caFile }, news);
+  const before = credentials.current;
+  const renewed = await folder.issue();
+  folder.save("member", renewed);
+  const { mock } = t.mock.method(fs, "readFileSync", () => {
+    throw Object.assign(new Error("too many open files"), { code: "EMFILE" });
+  });
+  syncBuiltinESMExports();
+  try {
+    assert.equal(credentials.current, before);
+    assert.equal(credentials.current, before);
+  } finally {
+    mock.restore();
+    syncBuiltinESMExports();
+  }
+  assert.equal(news.length, 1);
+  assert.equal(String(credentials.current.options.cert), renewed.cert);
 });
 
 test("changed files are used at once; broken ones are reported once and ignored", async (t) => {

@@ -1,5 +1,6 @@
 // Keeps certificates up to date. Every new connection uses the current files. If they are broken, this is reported once
 // and the previous ones stay in use.
+import { lacksDescriptors } from "../../base/no-descriptors.js";
 import { CertificateError } from "./certificate-error.js";
 import type { Usage } from "./material.js";
 import { type Material, type ReadRevocations, readMaterial, type Sources } from "./material.js";
@@ -18,6 +19,8 @@ export class Credentials {
   readonly #options: CredentialOptions;
   readonly #readRevocations: ReadRevocations | null;
   #version: string;
+  /** The last version that could not be read for lack of descriptors, which is reported once too. */
+  #unread: string | null = null;
   #material: Material;
 
   private constructor(options: CredentialOptions, readRevocations: ReadRevocations | null) {
@@ -46,6 +49,7 @@ export class Credentials {
   get current(): Material {
     const version = versionsOf(this.#options);
     if (version === this.#version) return this.#material;
+    const known = this.#version;
     this.#version = version;
     try {
       this.#material = this.#read();
@@ -55,6 +59,12 @@ export class Credentials {
       });
     } catch (error) {
       if (!(error instanceof CertificateError)) throw error;
+      // Nothing is wrong with the files, so the next connection reads them again.
+      if (lacksDescriptors(error)) {
+        this.#version = known;
+        if (version === this.#unread) return this.#material;
+        this.#unread = version;
+      }
       this.#options.tell({
         isFault: true,
         text: `${error.message}; the previous certificates stay in use until this is fixed`,

@@ -52,6 +52,9 @@ function wayOut(code: string | undefined): string {
       return "give the user who runs this process permission to read the file, and to enter the directories above it";
     case "EISDIR":
       return "it is a directory; specify a file";
+    case "EMFILE":
+    case "ENFILE":
+      return "too many files are open; close some, or raise the limit (ulimit -n)";
     default:
       return "check the file and its disk";
   }

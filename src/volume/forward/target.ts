@@ -1,7 +1,7 @@
 // Connects to the port of the command. Rule: a remote client never looks local, because programs trust loopback. So
 // the connection comes from the client's own address (M17), or else from that at which it or its relay has arrived.
 import { connect, isIP, Socket } from "node:net";
-import { networkInterfaces } from "node:os";
+import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 import { type HostPort, isLoopback } from "../../base/host-port.js";
 import { codeOf } from "../../base/thrown.js";
 import type { ClientAddresses } from "./socket-control.js";
@@ -84,6 +84,7 @@ export async function connectToTarget(
   for (const address of addresses) {
     const localAddress = origin.isRemote ? outwardAddress(origin.arrivedAt, isIP(address.host)) : undefined;
     if (localAddress === null) continue;
+    if (localAddress instanceof Error) return localAddress;
     const outcome = await untilConnected(() =>
       sourcePorts.connect((localPort) =>
         connect({ ...address, ...SOCKET_OPTIONS, localPort, ...(localAddress && { localAddress }) }),
@@ -158,9 +159,15 @@ function isRefusal(failure: Error | null): boolean {
 }
 
 /** A relay may arrive on loopback, or in the other family. Then any other address of this machine will do. */
-function outwardAddress(arrivedAt: string, family: number): string | null {
+function outwardAddress(arrivedAt: string, family: number): string | null | Error {
   if (isIP(arrivedAt) === family && !isLoopback({ host: arrivedAt })) return arrivedAt;
-  const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  let own: NetworkInterfaceInfo[];
+  try {
+    own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  } catch (error) {
+    // Listing them needs a descriptor. Without one, only this connection fails.
+    return error as Error;
+  }
   return (
     own.find(({ address, internal, scopeid }) => !internal && !scopeid && isIP(address) === family)
       ?.address ?? null

@@ -200,11 +200,11 @@ export class ShardMachine extends NodeMachine {
     const { backup, site } = this.#cluster;
     const isFirst = !this.joins && site.machines.indexOf(this) < site.settings.size;
     if (backup === null || !isFirst) return platform.storage;
-    return (options) => (prepare) =>
+    return (options) => (prepare, wait) =>
       platform.storage(options)(async (disk) => {
         await restoreInto(disk, backup.placement, { ...options, site, open: async () => options.machine });
         return prepare(disk);
-      });
+      }, wait);
   }
 
   #storage({ life }: Process): Platform["storage"] {

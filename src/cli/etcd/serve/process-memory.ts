@@ -1,6 +1,7 @@
 // How much memory this process uses, and may use.
 import { readFileSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
+import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import type { MemoryPorts } from "../../../server/member/memory-watch.js";
 import { collectGarbage, memoryLimit } from "../../daemon/v8-tuning.js";
 
@@ -12,9 +13,19 @@ function usedMemory(): number {
 }
 
 export function processMemory(): MemoryPorts {
-  const heap = () => {
-    const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-    return { used, limit };
+  let last = 0;
+  const used = (): number => {
+    try {
+      last = usedMemory();
+    } catch (error) {
+      // Measuring needs a descriptor, so the last figure stays while there is none.
+      if (!lacksDescriptors(error)) throw error;
+    }
+    return last;
   };
-  return { limit: memoryLimit(), used: usedMemory, heap, collect: collectGarbage };
+  const heap = () => {
+    const { used_heap_size, heap_size_limit } = getHeapStatistics();
+    return { used: used_heap_size, limit: heap_size_limit };
+  };
+  return { limit: memoryLimit(), used, heap, collect: collectGarbage };
 }

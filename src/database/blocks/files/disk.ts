@@ -2,6 +2,7 @@
 // An operation that finds the disk full fails with the code ENOSPC, and may have written a part.
 import { crc32 } from "../../../base/crc32.js";
 import { isIoError, READ_TRIES } from "../../../base/io-error.js";
+import type { WaitForDescriptors } from "../../../base/no-descriptors.js";
 import { Unreadable } from "../blocks.js";
 
 export interface ReadableFile {
@@ -44,6 +45,20 @@ export interface PageDisk extends ScratchDisk {
   freeBytes(): number;
   /** Resolves when other work has had a turn. */
   pause(): Promise<void>;
+}
+
+/** The same disk, but the operations that need a descriptor and can wait for one do so. */
+export function waitingPageDisk(disk: PageDisk, wait: WaitForDescriptors): PageDisk {
+  return {
+    openTemporary: () => disk.openTemporary(),
+    list: () => wait(() => disk.list()),
+    open: (name) => wait(() => disk.open(name)),
+    rename: (from, to) => disk.rename(from, to),
+    remove: (name) => disk.remove(name),
+    syncDirectory: () => wait(() => disk.syncDirectory()),
+    freeBytes: () => disk.freeBytes(),
+    pause: () => disk.pause(),
+  };
 }
 
 export class Damaged extends Unreadable {

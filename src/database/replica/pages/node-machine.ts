@@ -1,6 +1,7 @@
 // The page machine as it is shipped: in a data directory, with the usual sizes.
 
 import { join } from "node:path";
+import { withoutWaiting } from "../../../base/no-descriptors.js";
 import { shellWord } from "../../../base/shell-words.js";
 import { compactedUpToOf, NodeDisk } from "../../../library/for-products/storage.js";
 import { refuseLoggedSql } from "../../../sql/files/other-form.js";
@@ -19,7 +20,8 @@ export function nodePageMachine(inspector: Inspector): PageMachine {
     inspector,
     salvageAdvice: ({ dataDir }, name) =>
       `the damaged database is kept as ${join(pagesFolder(dataDir), name)}. If a restart cannot rebuild it, save its rows with: ${salvageCommand(dataDir)}`,
-    isLogCompacted: async ({ dataDir }) => (await compactedUpToOf(NodeDisk.forReading(dataDir))) > 0,
+    isLogCompacted: async ({ dataDir, waitForDescriptors = withoutWaiting }) =>
+      (await waitForDescriptors(() => compactedUpToOf(NodeDisk.forReading(dataDir)))) > 0,
   });
 }
 

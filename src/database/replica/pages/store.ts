@@ -3,6 +3,7 @@
 
 import { formatSize } from "../../../base/byte-size.js";
 import type { CancelSignal } from "../../../base/cancel.js";
+import { withoutWaiting } from "../../../base/no-descriptors.js";
 import { noSpace } from "../../../base/no-space.js";
 import { messageOf } from "../../../base/thrown.js";
 import { StateClosed, StateCorrupt } from "../../../library/for-products/errors.js";
@@ -12,7 +13,7 @@ import { BLOCK_BYTES, released, type Snapshot, Unreadable } from "../../blocks/b
 import type { Entry } from "../../blocks/changes/entry.js";
 import { MalformedEntry } from "../../blocks/changes/patches.js";
 import { ChunkReader } from "../../blocks/files/chunk-reader.js";
-import { Damaged, type PageDisk } from "../../blocks/files/disk.js";
+import { Damaged, type PageDisk, waitingPageDisk } from "../../blocks/files/disk.js";
 import type { SharedFile } from "../../blocks/sharing/link.js";
 import type { PageSizes } from "../../blocks/sizes.js";
 import { LatestTime } from "../../border/latest-time.js";
@@ -60,7 +61,7 @@ export class PageStore implements DurableState {
 
   async openIn(place: StatePlace): Promise<void> {
     const { openDisk, salvageAdvice, isLogCompacted } = this.#options;
-    const disk = await openDisk(place);
+    const disk = waitingPageDisk(await openDisk(place), place.waitForDescriptors ?? withoutWaiting);
     const stored = await recover(disk, this.sizes, ({ message }) =>
       place.tell(`${message}. The database has been set aside as ${DAMAGED_NAME} in that folder`),
     );

@@ -4,6 +4,9 @@ import { once } from "node:events";
 import { availableParallelism } from "node:os";
 import { Worker } from "node:worker_threads";
 import { type CancelSignal, untilCanceled } from "../../../base/cancel.js";
+import { messageOf } from "../../../base/thrown.js";
+import { checkDescriptorsForThread } from "../../../library/for-products/files.js";
+import { busy } from "../../../sql/queries/sql-error.js";
 import { PAGE_SIZES } from "../../blocks/sizes.js";
 import type { Inspection } from "../../engine/inspection.js";
 import type { EngineSettings } from "../../engine/settings.js";
@@ -29,6 +32,16 @@ function startWorker(module: WasmModule, job: Job): Worker {
   });
 }
 
+function checkThreadCanStart(): void {
+  try {
+    checkDescriptorsForThread();
+  } catch (error) {
+    throw busy(
+      `this statement needs another thread, and nothing was written (${messageOf(error)}): close some files or sockets, and try again`,
+    );
+  }
+}
+
 /** `folder` has the pages, and gets the scratch files. It is null for a database in memory. */
 export function nodeThreads(
   module: WasmModule,
@@ -47,6 +60,7 @@ export function nodeThreads(
       sizes: PAGE_SIZES,
     }),
     start(signals, { onReply, onDeath }) {
+      checkThreadCanStart();
       const { link, close } = serveBlocks(pages);
       const worker = startWorker(module, {
         kind: "serve",

@@ -1,7 +1,7 @@
 // Renames and removes files, and makes that durable, on every operating system. Only Windows needs more than one call.
 
 import { closeSync, constants, fsyncSync, openSync } from "node:fs";
-import { open, rename, stat, unlink } from "node:fs/promises";
+import { type FileHandle, open, rename, stat, unlink } from "node:fs/promises";
 import { sleep } from "../../../runtime/timers.js";
 
 /** What Windows answers while a file is open elsewhere, and also if permission is missing. */
@@ -38,9 +38,12 @@ async function onceFree(change: () => Promise<void>): Promise<void> {
  * Makes the names in the directory durable. Windows flushes only what is open for writing, and does not promise to do
  * so for directories. Where it refuses, nothing else can be done, and the names rely on the file system's journal.
  */
-export async function syncDirectory(path: string): Promise<void> {
+export async function syncDirectory(
+  path: string,
+  openDirectory: (path: string, flags: number) => Promise<Pick<FileHandle, "sync" | "close">> = open,
+): Promise<void> {
   try {
-    const directory = await open(path, flagsToFlush());
+    const directory = await openDirectory(path, flagsToFlush());
     try {
       await directory.sync();
     } finally {

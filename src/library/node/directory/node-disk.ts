@@ -1,11 +1,14 @@
 // Accesses a data directory as a `Disk`, with mode 0700 for the directory and 0600 for files. A failed write or sync is
 // reported once and never retried here (Rebello et al., "Can Applications Recover from fsync Failures?").
-import { close, constants, fdatasync, fstat, open, read, write } from "node:fs";
+import { constants } from "node:fs";
 import { readdir, statfs } from "node:fs/promises";
 import { join } from "node:path";
 import { assert } from "../../../base/assert.js";
+import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import { isNoSpace } from "../../../base/no-space.js";
 import type { Disk, DiskCallback, DiskFile } from "../../wal/disk.js";
+import { isLogFile } from "../../wal/member-files.js";
+import { type FileCalls, POOL_CALLS, settle } from "./file-calls.js";
 import { removeFile, renameFile, syncDirectory } from "./file-names.js";
 import { makeDirectory } from "./make-directory.js";
 
@@ -19,23 +22,16 @@ const PREFILL_BYTES = 32 << 10;
  */
 const WRITE_THROUGH = process.platform === "linux" ? constants.O_WRONLY | constants.O_DSYNC : null;
 
-/** Turns a callback of Node.js into a promise. */
-function settle<T>(action: (done: (error: Error | null, value: T) => void) => void): Promise<T> {
-  return new Promise((resolve, reject) => {
-    action((error, value) => {
-      if (error) reject(error);
-      else resolve(value);
-    });
-  });
-}
-
 export class NodeDisk implements Disk {
   readonly path: string;
   readonly #isReadOnly: boolean;
+  /** These serve what a commit waits for. Snapshots stay in the pool, since their long syncs would delay the log. */
+  readonly #logCalls: FileCalls;
 
-  private constructor(path: string, isReadOnly: boolean) {
+  private constructor(path: string, isReadOnly: boolean, logCalls: FileCalls = POOL_CALLS) {
     this.path = path;
     this.#isReadOnly = isReadOnly;
+    this.#logCalls = logCalls;
   }
 
   /** Creates the directory if necessary. */
@@ -45,8 +41,8 @@ export class NodeDisk implements Disk {
   }
 
   /** For a directory on which this process has called `makeDirectory`. */
-  static in(path: string): NodeDisk {
-    return new NodeDisk(path, false);
+  static in(path: string, logCalls?: FileCalls): NodeDisk {
+    return new NodeDisk(path, false, logCalls);
   }
 
   /** For an existing directory, in which nothing can be changed. */
@@ -71,8 +67,7 @@ export class NodeDisk implements Disk {
    * file.
    */
   async read(name: string): Promise<Uint8Array> {
-    const descriptor = await settle<number>((done) => open(join(this.path, name), "r", done));
-    const file = new NodeFile(this.path, name, descriptor);
+    const file = await this.#open(POOL_CALLS, name, "r");
     try {
       return await file.read(0, await file.size());
     } finally {
@@ -83,8 +78,12 @@ export class NodeDisk implements Disk {
   async open(name: string, create: boolean): Promise<DiskFile> {
     if (create) this.#change();
     const flags = create ? "wx+" : this.#isReadOnly ? "r" : "r+";
-    const descriptor = await settle<number>((done) => open(join(this.path, name), flags, 0o600, done));
-    return new NodeFile(this.path, name, descriptor);
+    return this.#open(isLogFile(name) ? this.#logCalls : POOL_CALLS, name, flags);
+  }
+
+  async #open(calls: FileCalls, name: string, flags: string): Promise<DiskFile> {
+    const descriptor = await settle<number>((done) => calls.open(join(this.path, name), flags, done));
+    return new NodeFile(calls, this.path, name, descriptor);
   }
 
   async rename(from: string, to: string): Promise<void> {
@@ -98,7 +97,14 @@ export class NodeDisk implements Disk {
   }
 
   syncDirectory(): Promise<void> {
-    return syncDirectory(this.path);
+    const calls = this.#logCalls;
+    return syncDirectory(this.path, async (path, flags) => {
+      const descriptor = await settle<number>((done) => calls.open(path, flags, done));
+      return {
+        sync: () => settle((done) => calls.fsync(descriptor, done)),
+        close: () => settle((done) => calls.close(descriptor, done)),
+      };
+    });
   }
 
   async freeBytes(): Promise<number> {
@@ -109,19 +115,21 @@ export class NodeDisk implements Disk {
 
 class NodeFile implements DiskFile {
   readonly name: string;
+  readonly #calls: FileCalls;
   readonly #path: string;
   readonly #descriptor: number;
   /** The same file, opened for `writeAndSync` when that is first called. */
   #through: number | null = null;
 
-  constructor(directory: string, name: string, descriptor: number) {
+  constructor(calls: FileCalls, directory: string, name: string, descriptor: number) {
     this.name = name;
+    this.#calls = calls;
     this.#path = join(directory, name);
     this.#descriptor = descriptor;
   }
 
-  async size(): Promise<number> {
-    return (await settle<{ size: number }>((done) => fstat(this.#descriptor, done))).size;
+  size(): Promise<number> {
+    return settle((done) => this.#calls.size(this.#descriptor, done));
   }
 
   async read(position: number, length: number, into?: Uint8Array): Promise<Uint8Array> {
@@ -132,7 +140,7 @@ class NodeFile implements DiskFile {
     while (at < bytes.length) {
       const from = at;
       const count = await settle<number>((done) =>
-        read(this.#descriptor, bytes, from, Math.min(bytes.length - from, MOST), position + from, done),
+        this.#calls.read(this.#descriptor, bytes.subarray(from, from + MOST), position + from, done),
       );
       if (count === 0) break;
       at += count;
@@ -170,8 +178,7 @@ class NodeFile implements DiskFile {
     from: number,
     done: DiskCallback,
   ): void {
-    const length = Math.min(bytes.length - from, MOST);
-    write(descriptor, bytes, from, length, position + from, (error, count) => {
+    this.#calls.write(descriptor, bytes.subarray(from, from + MOST), position + from, (error, count) => {
       if (error) done(error);
       else if (count === 0 && from < bytes.length) done(new Error(`${this.name}: nothing could be written`));
       else if (from + count < bytes.length) this.#writeFrom(descriptor, position, bytes, from + count, done);
@@ -179,33 +186,36 @@ class NodeFile implements DiskFile {
     });
   }
 
-  /** A trip to the thread pool less than `write` and `sync`: single writes take about a tenth less time. */
+  /** A trip to another thread less than `write` and `sync`: single writes take about a tenth less time. */
   writeAndSync(position: number, bytes: Uint8Array, done: DiskCallback): void {
     if (this.#through !== null) {
       this.#writeFrom(this.#through, position, bytes, 0, done);
     } else if (WRITE_THROUGH === null) {
-      this.write(position, bytes, (error) => (error === null ? this.sync(done) : done(error)));
+      this.#writeThenSync(position, bytes, done);
     } else {
-      open(this.#path, WRITE_THROUGH, (error, descriptor) => {
-        if (error) {
-          done(error);
-          return;
-        }
-        this.#through = descriptor;
-        this.#writeFrom(descriptor, position, bytes, 0, done);
+      this.#calls.open(this.#path, WRITE_THROUGH, (error, descriptor) => {
+        if (error === null) {
+          this.#through = descriptor;
+          this.#writeFrom(descriptor, position, bytes, 0, done);
+        } else if (lacksDescriptors(error)) this.#writeThenSync(position, bytes, done);
+        else done(error);
       });
     }
   }
 
+  #writeThenSync(position: number, bytes: Uint8Array, done: DiskCallback): void {
+    this.write(position, bytes, (error) => (error === null ? this.sync(done) : done(error)));
+  }
+
   sync(done: DiskCallback): void {
-    fdatasync(this.#descriptor, done);
+    this.#calls.fdatasync(this.#descriptor, done);
   }
 
   async close(): Promise<void> {
     const descriptors = this.#through === null ? [this.#descriptor] : [this.#through, this.#descriptor];
     this.#through = null;
     for (const descriptor of descriptors) {
-      await settle<void>((done) => close(descriptor, (error) => done(error ?? null, undefined)));
+      await settle((done) => this.#calls.close(descriptor, done));
     }
   }
 }

@@ -2,7 +2,9 @@
 // same directory, and a refused directory is not changed.
 import { readdir, rm } from "node:fs/promises";
 import { join, resolve } from "node:path";
+import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import { isNoSpace } from "../../../base/no-space.js";
+import { messageOf } from "../../../base/thrown.js";
 import type { StateMachine } from "../../machine/machine.js";
 import type { Storage } from "../../replica/startup/open-directory.js";
 import { noSpaceToCreate } from "../../wal/data-directory-error.js";
@@ -10,6 +12,7 @@ import type { Disk } from "../../wal/disk.js";
 import { RESERVE_NAME } from "../../wal/disk-space.js";
 import { IDENTITY_NAME } from "../../wal/open-log.js";
 import { type LockWait, lockDirectory } from "./directory-lock.js";
+import { LogThread } from "./log-thread.js";
 import { NodeDisk } from "./node-disk.js";
 import { assertWhole } from "./whole-directory.js";
 
@@ -29,19 +32,39 @@ export async function openStorage<C, R, Q, A>(
 ): Promise<Storage<C, R, Q, A>> {
   const path = resolve(dataDir);
   const lock = await lockDirectory(path, wait);
+  const faults: string[] = [];
+  let thread: LogThread | undefined;
+  const release = (): Promise<void> => {
+    thread?.leave();
+    thread = undefined;
+    return lock.release();
+  };
   try {
-    const disk = NodeDisk.in(path);
+    thread = await joinLogThread((fault) => faults.push(fault));
+    const disk = NodeDisk.in(path, thread);
     await assertWhole(path, disk);
     await prepare(disk);
-    const faults: string[] = [];
     const machine = await openMachine(path, (fault) => faults.push(fault));
-    return { disk, machine, faults, release: () => lock.release() };
+    return { disk, machine, faults, release };
   } catch (error) {
     try {
       throw isNoSpace(error) ? await withoutRoom(path, error) : error;
     } finally {
-      await lock.release();
+      await release();
     }
+  }
+}
+
+/** Without a thread of its own, the log still works in the pool. A lack of descriptors passes, so it is no reason. */
+async function joinLogThread(tell: (fault: string) => void): Promise<LogThread | undefined> {
+  try {
+    return await LogThread.join();
+  } catch (error) {
+    if (lacksDescriptors(error)) throw error;
+    tell(
+      `the thread of the log cannot start (${messageOf(error)}), so commits wait in Node's thread pool behind the application's work: allow worker threads`,
+    );
+    return undefined;
   }
 }
 

@@ -5,6 +5,7 @@ import { constants } from "node:fs";
 import { type FileHandle, open } from "node:fs/promises";
 import { connect, createServer } from "node:net";
 import { constants as system } from "node:os";
+import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import { DataDirectoryError } from "../../wal/data-directory-error.js";
 
 /** Makes `open` call flock(2) on macOS and the BSDs. Node.js passes it on, but has no name for it. */
@@ -97,11 +98,12 @@ function listenAlone(name: string): Promise<DirectoryLock | Holder> {
 function isLockedElsewhere({ fd }: FileHandle): Promise<boolean> {
   const child = spawn("flock", ["-n", "3"], { stdio: ["ignore", "ignore", "pipe", fd] });
   let hasComplained = false;
-  return new Promise((resolve) => {
-    child.stderr!.on("data", () => {
+  return new Promise((resolve, reject) => {
+    // Without a descriptor for the pipe, the child has no stream.
+    child.stderr?.on("data", () => {
       hasComplained = true;
     });
-    child.once("error", () => resolve(false));
+    child.once("error", (error) => (lacksDescriptors(error) ? reject(error) : resolve(false)));
     // BusyBox returns status 1 for every error, but prints nothing if another process holds the lock.
     child.once("close", (code) => resolve(code === 1 && !hasComplained));
   });

@@ -2,6 +2,7 @@
 import { existsSync } from "node:fs";
 import { readdir } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import { isError } from "../../../base/thrown.js";
 import { OUSTED_NAME } from "../../replica/health/ousted-file.js";
 import { DataDirectoryError, readStored, type StoredIdentity, UNASSIGNED } from "../../wal/identity.js";
@@ -21,6 +22,7 @@ export async function peekInto(path: string): Promise<StoredIdentity | null> {
 
 /** Whether the error says that a directory is missing, closed to this user, or damaged. */
 export function isOfDirectory(error: unknown): boolean {
+  if (lacksDescriptors(error)) return false;
   return error instanceof DataDirectoryError || (isError(error) && "syscall" in error);
 }
 

@@ -177,6 +177,10 @@ export class TcpNetwork implements Network {
         this.#lookTimer === undefined ? socket.destroy() : this.accept(socket),
       );
       await listenAt(server, place, "peers");
+      // The peer tries again. Without a listener, the error would end the process.
+      server.on("error", ({ message }) =>
+        this.#reception.faults.tell(0, `the peer port cannot accept a connection: ${message}`),
+      );
       this.#servers.push(server);
     }
   }

@@ -4,6 +4,7 @@
 import { newCancelController } from "../../../base/cancel.js";
 import { type Words, worded } from "../../faults/sentence.js";
 import { StateCorrupt, type StateMachine } from "../../machine/machine.js";
+import { waitingDisk } from "../../wal/descriptor-wait.js";
 import { DATA_DIRECTORY, DiskSpace } from "../../wal/disk-space.js";
 import { isWitnessIn } from "../../wal/identity.js";
 import { lookAtLog } from "../../wal/open-log.js";
@@ -46,12 +47,14 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
     this.space = new DiskSpace(context.options.clock, context.events);
   }
 
-  /** Waits if the disk is full. Rejects if there is something wrong with the data directory. */
+  /** Waits for disk space and for descriptors. Rejects if there is something wrong with the data directory. */
   async open(): Promise<Opened<C, R, Q, A>> {
     const { space } = this;
     const { options: given, proposals, events } = this.context;
     let found: FoundOnDisk | undefined;
-    const prepare: Prepare = async (disk, findNested) => {
+    const wait = space.descriptors.run;
+    const prepare: Prepare = async (bareDisk, findNested) => {
+      const disk = waitingDisk(bareDisk, wait);
       const onWaiting = (reason: Words): void => {
         this.#waitsFor = reason;
       };
@@ -65,7 +68,8 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
       found = { ...directory, log: await lookAtLog(disk) };
       return { isWitness: isWitnessIn(directory, ownerOf(config, directory)) };
     };
-    const storage = await space.allocate(DATA_DIRECTORY, () => given.openStorage(prepare));
+    const bare = await space.allocate(DATA_DIRECTORY, () => wait(() => given.openStorage(prepare, wait)));
+    const storage = { ...bare, disk: waitingDisk(bare.disk, wait) };
     const { options } = this.context;
     storage.machine.control?.first?.attach();
     this.#storage = storage;
@@ -106,7 +110,7 @@ export class Opening<C, R, Q, A, Options extends EngineOptions<C, R, Q, A> = Eng
     return openingStatus(this.context.options.cluster, this.space);
   }
 
-  /** From now on, the replica fails instead of waiting for disk space or for its id. */
+  /** From now on, the replica fails instead of waiting for disk space, a descriptor or its id. */
   stop(): void {
     this.space.endWaiting();
     this.#stopping.abort();

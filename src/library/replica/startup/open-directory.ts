@@ -1,6 +1,7 @@
 // Opens a data directory: identity, log, machine, and the genesis if there is one. Everything on disk is checked here,
 // before the replica sends its first message (G2, D2).
 
+import type { WaitForDescriptors } from "../../../base/no-descriptors.js";
 import { isNoSpace, noSpace } from "../../../base/no-space.js";
 import { PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import { type ClusterConfig, decodeGenesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
@@ -60,7 +61,10 @@ export interface Storage<C, R, Q, A> {
 }
 
 /** Locks the data directory, calls `prepare`, and only then opens the machine, which may change files. */
-export type OpenStorage<C, R, Q, A> = (prepare: Prepare) => Promise<Storage<C, R, Q, A>>;
+export type OpenStorage<C, R, Q, A> = (
+  prepare: Prepare,
+  wait: WaitForDescriptors,
+) => Promise<Storage<C, R, Q, A>>;
 
 /** Rejects unless the directory is this replica's. A witness gets a `WitnessMachine` in place of its machine (W1). */
 export type Prepare = (

@@ -73,6 +73,10 @@ export class ClientPort {
     assert(!isSecure || secure !== null, "a port with TLS needs a certificate");
     const server = createServer({ noDelay: true }, (socket) => this.accept(socket, secure));
     await listenAt(server, place, "clients");
+    // A connection could not be accepted, as without a free descriptor. Unheard, the error would end the process.
+    server.on("error", () => {
+      this.counts.turnedAway += 1;
+    });
     this.#listeners.push(server);
     return place.path ?? hostPortText({ host: place.host, port: (server.address() as AddressInfo).port });
   }

@@ -2,8 +2,9 @@
 // Rule: after a commit the database's file alone has the state, so a snapshot is that file.
 
 import { existsSync, statSync } from "node:fs";
-import { type FileHandle, open, writeFile } from "node:fs/promises";
+import { type FileHandle, writeFile } from "node:fs/promises";
 import { dirname } from "node:path";
+import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import { isNoSpace, noSpace } from "../../../base/no-space.js";
 import { messageOf } from "../../../base/thrown.js";
 import { DataDirectoryError, StateClosed, StateCorrupt } from "../../../library/for-products/errors.js";
@@ -45,28 +46,28 @@ export class DatabaseFiles {
 
   /** Opens the database in the folder `name`. If `connect` finds it damaged, it gets an empty one. */
   static async open<Database extends Closable>(
-    { dataDir, mustSync, tell }: StatePlace,
+    { dataDir, mustSync, tell, waitForDescriptors }: StatePlace,
     name: string,
     connect: (path: string) => Database,
   ): Promise<[DatabaseFiles, Database]> {
-    const folder = await DatabaseFolder.open(dataDir, name, mustSync);
+    const folder = await DatabaseFolder.open(dataDir, name, mustSync, waitForDescriptors);
     const isEmpty = statSync(folder.current, { throwIfNoEntry: false })?.size === 0;
     if (isEmpty && existsSync(folder.damaged))
       tell(`the database was damaged, and has been set aside as ${folder.damaged}`);
     let database: Database;
     try {
-      database = connect(folder.current);
+      database = await folder.whenSqliteCanOpen(() => connect(folder.current));
     } catch (error) {
       const cause = error instanceof StateCorrupt ? error.cause : error;
       if (localErrorOf(cause) !== "damaged") throw explained(error, folder.current);
       await folder.giveUp();
       await folder.tidy();
       tell(`the database was damaged (${messageOf(cause)}), and has been set aside as ${folder.damaged}`);
-      database = connect(folder.current);
+      database = await folder.whenSqliteCanOpen(() => connect(folder.current));
     }
     try {
       await folder.sync();
-      return [new DatabaseFiles(folder, mustSync, await open(folder.current, "r")), database];
+      return [new DatabaseFiles(folder, mustSync, await folder.openFile(folder.current, "r")), database];
     } catch (error) {
       database.close();
       throw error;
@@ -80,13 +81,24 @@ export class DatabaseFiles {
       write(() => {
         isLogged = true;
         this.#snapshots = this.#snapshots.filter(({ isOver }) => !isOver);
-        const pages = this.#snapshots.length === 0 ? [] : loggedPagesOf(this.folder.current);
+        const pages = this.#snapshots.length === 0 ? [] : this.#loggedPages();
         for (const snapshot of this.#snapshots) snapshot.save(pages);
       });
       this.#lackOfSpace = null;
     } catch (error) {
       if (isNoSpace(error) && isLogged) this.#lackOfSpace = error;
       throw error;
+    }
+  }
+
+  /** A commit cannot wait for a descriptor, so the snapshots that would need these pages are given up. */
+  #loggedPages(): Iterable<number> {
+    try {
+      return loggedPagesOf(this.folder.current);
+    } catch (error) {
+      if (!lacksDescriptors(error)) throw error;
+      for (const snapshot of this.#snapshots) snapshot.fail(error);
+      return [];
     }
   }
 
@@ -153,7 +165,7 @@ export class DatabaseFiles {
     await this.#endSnapshots();
     try {
       await (typeof source === "function" ? folder.create(source) : folder.receive(source));
-      await check(folder.incoming);
+      await folder.whenSqliteCanOpen(() => check(folder.incoming));
     } catch (error) {
       await folder.tidy();
       throw localErrorOf(error) === "full" ? noSpace(`no space left for ${folder.incoming}`, error) : error;
@@ -161,9 +173,16 @@ export class DatabaseFiles {
     try {
       await folder.adopt();
       const oldFile = this.#file;
-      this.#file = await open(folder.current, "r");
-      switchTo(folder.current);
-      this.#lackOfSpace = null;
+      const file = await folder.openFile(folder.current, "r");
+      try {
+        await folder.whenSqliteCanOpen(() => {
+          this.#file = file;
+          switchTo(folder.current);
+          this.#lackOfSpace = null;
+        });
+      } finally {
+        if (this.#file !== file) await file.close();
+      }
       await oldFile.close();
       await folder.tidy();
     } catch (error) {

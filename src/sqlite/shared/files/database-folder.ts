@@ -11,30 +11,45 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { mkdir, open, readdir, rm, stat } from "node:fs/promises";
+import { type FileHandle, mkdir, open, readdir, rm, stat } from "node:fs/promises";
 import { join } from "node:path";
-import { renameFile, syncDirectory, syncDirectoryNow } from "../../../library/for-products/files.js";
+import { type WaitForDescriptors, withoutWaiting } from "../../../base/no-descriptors.js";
+import {
+  checkDescriptors,
+  renameFile,
+  syncDirectory,
+  syncDirectoryNow,
+} from "../../../library/for-products/files.js";
 
 const NUMBERED = /^state-(\d+)\.db$/;
 const INCOMING = "incoming.db";
 const DAMAGED = "damaged.db";
 /** A single long sync would delay those of the log. */
 const SYNC_BYTES = 4 << 20;
+/** SQLite opens the database, its write-ahead log, its shared memory and their folder. As many again are a margin. */
+const SQLITE_DESCRIPTORS = 8;
 
 export class DatabaseFolder {
   readonly #path: string;
   readonly #mustSync: boolean;
+  readonly #wait: WaitForDescriptors;
   #number = 1;
 
-  private constructor(path: string, mustSync: boolean) {
+  private constructor(path: string, mustSync: boolean, wait: WaitForDescriptors) {
     this.#path = path;
     this.#mustSync = mustSync;
+    this.#wait = wait;
   }
 
-  static async open(dataDir: string, name: string, mustSync: boolean): Promise<DatabaseFolder> {
-    const folder = new DatabaseFolder(join(dataDir, name), mustSync);
+  static async open(
+    dataDir: string,
+    name: string,
+    mustSync: boolean,
+    wait: WaitForDescriptors = withoutWaiting,
+  ): Promise<DatabaseFolder> {
+    const folder = new DatabaseFolder(join(dataDir, name), mustSync, wait);
     await mkdir(folder.#path, { recursive: true, mode: 0o700 });
-    if (mustSync) await syncDirectory(dataDir);
+    if (mustSync) await wait(() => syncDirectory(dataDir));
     await folder.removeChecked();
     await folder.tidy();
     if (existsSync(folder.#fallback)) {
@@ -95,9 +110,19 @@ export class DatabaseFolder {
     return join(this.#path, `state-${number}.db`);
   }
 
+  openFile(path: string, flags: string): Promise<FileHandle> {
+    return this.#wait(() => open(path, flags));
+  }
+
+  /** Calls `connect` when SQLite can open a database. Its error would not tell that only descriptors are lacking. */
+  async whenSqliteCanOpen<T>(connect: () => T | Promise<T>): Promise<T> {
+    await this.#wait(() => checkDescriptors(SQLITE_DESCRIPTORS));
+    return connect();
+  }
+
   /** Finds the database, and removes what is left of others. None of those may be open. */
   async tidy(): Promise<void> {
-    const names = await readdir(this.#path);
+    const names = await this.#wait(() => readdir(this.#path));
     const numbers = names.flatMap((name) => NUMBERED.exec(name)?.[1] ?? []).map(Number);
     this.#number = Math.max(1, ...numbers);
     // What is replaced by nothing may be the only copy.
@@ -116,7 +141,7 @@ export class DatabaseFolder {
   }
 
   async receive(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const file = await open(this.incoming, "w");
+    const file = await this.openFile(this.incoming, "w");
     try {
       let unsynced = 0;
       for await (const chunk of chunks) {
@@ -136,7 +161,7 @@ export class DatabaseFolder {
   async create(write: (path: string) => void): Promise<void> {
     write(this.incoming);
     if (!this.#mustSync) return;
-    const file = await open(this.incoming, "r+");
+    const file = await this.openFile(this.incoming, "r+");
     await file.sync().finally(() => file.close());
   }
 
@@ -172,13 +197,13 @@ export class DatabaseFolder {
 
   /** Makes an empty file the database. */
   async giveUp(): Promise<void> {
-    await (await open(this.#numbered(this.#number + 1), "w")).close();
+    await (await this.openFile(this.#numbered(this.#number + 1), "w")).close();
     this.#number += 1;
     await this.sync();
   }
 
   /** Makes the names of the files durable. */
   async sync(): Promise<void> {
-    if (this.#mustSync) await syncDirectory(this.#path);
+    if (this.#mustSync) await this.#wait(() => syncDirectory(this.#path));
   }
 }

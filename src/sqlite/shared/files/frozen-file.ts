@@ -4,6 +4,7 @@
 import { closeSync, fstatSync, openSync, readSync, writeFileSync } from "node:fs";
 import { type FileHandle, rm } from "node:fs/promises";
 import { assert } from "../../../base/assert.js";
+import { lacksDescriptors, noDescriptors } from "../../../base/no-descriptors.js";
 import { PAGE_BYTES } from "../native/connection.js";
 
 const CHUNK_BYTES = 1 << 20;
@@ -74,9 +75,9 @@ export class FrozenFile implements AsyncIterableIterator<Uint8Array> {
     return this.#position >= this.#size || this.#failure !== null;
   }
 
-  /** The next read rejects with `error`. */
+  /** The next read rejects with `error`. After a lack of descriptors, the replica makes another snapshot later. */
   fail(error: unknown): void {
-    this.#failure ??= error;
+    this.#failure ??= lacksDescriptors(error) ? noDescriptors(error) : error;
   }
 
   /** Call this before the pages at these positions are overwritten. If it fails, only the snapshot does. */

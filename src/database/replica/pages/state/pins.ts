@@ -1,6 +1,7 @@
 // The snapshots that are being read, and the old versions that they need once a save has overwritten the file.
 // Rule 4: a snapshot never changes. If the disk has no room for its old versions, it is ended, and says so.
 import { assert } from "../../../../base/assert.js";
+import { lacksDescriptors } from "../../../../base/no-descriptors.js";
 import { isNoSpace } from "../../../../base/no-space.js";
 import { BLOCK_BYTES, blockCount, released, type Snapshot, Unreadable } from "../../../blocks/blocks.js";
 import { BlockPool } from "../../../blocks/files/block-pool.js";
@@ -98,7 +99,7 @@ export class Pins {
       try {
         return this.#pool.add(bytes);
       } catch (error) {
-        if (!isNoSpace(error)) throw error;
+        if (!isNoSpace(error) && !lacksDescriptors(error)) throw error;
         const candidates = [...this.#pins.values()].filter((pin) => pin === needy || pin.kept.size > 0);
         this.#evict(candidates.find(({ users }) => users.copy === 0) ?? needy);
       }

@@ -1,0 +1,57 @@
+// The log's thread does what the pool does, reports the same errors, and lives for as long as it is used.
+import assert from "node:assert/strict";
+import { join } from "node:path";
+import { test } from "node:test";
+import { scratchFolder } from "../../../../test/support/scratch-folder.js";
+import { settled } from "../../wal/promise-file.js";
+import { type FileCalls, POOL_CALLS, settle } from "./file-calls.js";
+import { LogThread } from "./log-thread.js";
+import { NodeDisk } from "./node-disk.js";
+
+const SEGMENT = "log-0000000001";
+
+test("it writes and reads parts of buffers, small and large, and leaves them to their owner", async (t) => {
+  const thread = await LogThread.join();
+  t.after(() => thread.leave());
+  const disk = NodeDisk.in(scratchFolder(), thread);
+  const file = await disk.open(SEGMENT, true);
+  const all = Uint8Array.from({ length: 200_000 }, (_, i) => i % 251);
+  let size = 0;
+  for (const length of [1, 32 << 10, 7, (32 << 10) + 1, 100_000]) {
+    const part = all.subarray(size, size + length);
+    await settled((done) => file.writeAndSync!(size, part, done));
+    assert.deepEqual(await file.read(size, length + 10), part);
+    size += length;
+  }
+  await disk.syncDirectory();
+  assert.equal(await file.size(), size);
+  await file.close();
+  assert.deepEqual(await disk.read(SEGMENT), all.subarray(0, size));
+});
+
+test("its errors are those of the pool", async (t) => {
+  const thread = await LogThread.join();
+  t.after(() => thread.leave());
+  const missing = join(scratchFolder(), "missing");
+  const errorOf = (calls: FileCalls): Promise<unknown> =>
+    settle<number>((done) => calls.open(missing, "r", done)).catch((error: Error) => [
+      error.message,
+      { ...error, message: "" },
+    ]);
+  assert.deepEqual(await errorOf(thread), await errorOf(POOL_CALLS));
+});
+
+test("replicas share it, and it ends after the last of them and the last open file", async () => {
+  const thread = await LogThread.join();
+  assert.equal(await LogThread.join(), thread);
+  const file = await NodeDisk.in(scratchFolder(), thread).open(SEGMENT, true);
+  thread.leave();
+  thread.leave();
+  await settled((done) => file.write(0, Uint8Array.of(1), done));
+  await file.close();
+  // The number of the descriptor may belong to another file by now.
+  await assert.rejects(file.size(), /the thread of the log has ended/);
+  const next = await LogThread.join();
+  next.leave();
+  assert.notEqual(next, thread);
+});

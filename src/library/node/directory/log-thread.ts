@@ -1,0 +1,175 @@
+// The thread that reads and writes the files of the log (D6). Node's thread pool belongs to the application too, so a
+// commit would wait there behind every password hash. The protocol's own thread must not wait for a disk at all.
+// A thread takes about 10 MB, so the replicas of one JavaScript thread share it, and it ends after the last of them.
+import { once } from "node:events";
+import { Worker } from "node:worker_threads";
+import { messageOf } from "../../../base/thrown.js";
+import { type Done, FILE_MODE, type FileCalls } from "./file-calls.js";
+import { checkDescriptorsForThread } from "./free-descriptors.js";
+
+/**
+ * The program is text, because an application that is bundled has no file of ours to start. It answers in the order
+ * of the requests. It returns every buffer, since it would seldom collect garbage. Cloning an error loses its code.
+ */
+const PROGRAM = `
+const fs = require("node:fs");
+const { parentPort } = require("node:worker_threads");
+const calls = {
+  open: (path, flags) => fs.openSync(path, flags, ${FILE_MODE}),
+  size: (descriptor) => fs.fstatSync(descriptor).size,
+  read: (descriptor, at, buffer, length) => fs.readSync(descriptor, new Uint8Array(buffer), 0, length, at),
+  write: (descriptor, at, buffer, length) => fs.writeSync(descriptor, new Uint8Array(buffer), 0, length, at),
+  fdatasync: (descriptor) => fs.fdatasyncSync(descriptor),
+  fsync: (descriptor) => fs.fsyncSync(descriptor),
+  close: (descriptor) => fs.closeSync(descriptor),
+};
+parentPort.on("message", ([name, file, argument, buffer, length]) => {
+  let reply;
+  try {
+    reply = [null, calls[name](file, argument, buffer, length), buffer];
+  } catch ({ message, code, errno, syscall, path }) {
+    reply = [{ message, code, errno, syscall, path }, 0, buffer];
+  }
+  parentPort.postMessage(reply, buffer && [buffer]);
+});
+parentPort.postMessage("ready");
+`;
+
+type Request = readonly [
+  name: keyof FileCalls,
+  file: string | number,
+  argument?: string | number,
+  buffer?: ArrayBuffer,
+  length?: number,
+];
+type Reply = readonly [failure: { readonly message: string } | null, value: number, buffer?: ArrayBuffer];
+type Answered = (error: Error | null, value: number, buffer?: ArrayBuffer) => void;
+
+/** Small buffers are used again. Filling one segment with zeros would otherwise leave 16 MB of garbage. */
+const SPARE_BYTES = 32 << 10;
+const MOST_SPARES = 32;
+
+/** The thread that the next replica gets, from its start until nobody uses it. */
+let current: LogThread | null = null;
+
+export class LogThread implements FileCalls {
+  readonly #worker: Worker;
+  readonly #started: Promise<void>;
+  /** The calls that have not been answered, oldest first. */
+  readonly #calls: Answered[] = [];
+  readonly #spares: ArrayBuffer[] = [];
+  /** The replicas, the open files and the unanswered calls. */
+  #users = 0;
+  /** Once this is set, every call fails with it. Node.js has then closed the files of the thread. */
+  #ended: Error | null = null;
+
+  private constructor() {
+    checkDescriptorsForThread();
+    this.#worker = new Worker(PROGRAM, {
+      eval: true,
+      name: "synod-log",
+      // The application's loaders and preloaded modules have nothing to do here.
+      execArgv: [],
+      env: {},
+      // Otherwise Node.js would connect them to those of the process.
+      stdout: true,
+      stderr: true,
+      resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 4 },
+    });
+    this.#worker.on("error", (error) => this.#end(error));
+    this.#worker.on("exit", (status) => this.#end(new Error(`it has exited with status ${status}`)));
+    this.#started = once(this.#worker, "message").then(() => {
+      this.#worker.on("message", (reply: Reply) => this.#onReply(reply));
+      this.#worker.unref();
+    });
+  }
+
+  /** Call `leave` afterwards. Rejects if no thread can be started, as under Node's permission model. */
+  static async join(): Promise<LogThread> {
+    current ??= new LogThread();
+    const thread = current;
+    thread.#users += 1;
+    await thread.#started;
+    return thread;
+  }
+
+  leave(): void {
+    this.#users -= 1;
+    if (this.#users > 0) return;
+    this.#end(new Error("its replicas are closed"));
+    void this.#worker.terminate();
+  }
+
+  open(path: string, flags: string | number, done: Done<number>): void {
+    this.#call(["open", path, flags], (error, descriptor) => {
+      if (error === null) this.#users += 1;
+      done(error, descriptor);
+    });
+  }
+
+  size(descriptor: number, done: Done<number>): void {
+    this.#call(["size", descriptor], done);
+  }
+
+  read(descriptor: number, into: Uint8Array, position: number, done: Done<number>): void {
+    this.#call(["read", descriptor, position, this.#bufferFor(into), into.length], (error, count, buffer) => {
+      if (error === null) into.set(new Uint8Array(buffer!, 0, count));
+      done(error, count);
+    });
+  }
+
+  write(descriptor: number, bytes: Uint8Array, position: number, done: Done<number>): void {
+    const buffer = this.#bufferFor(bytes);
+    new Uint8Array(buffer).set(bytes);
+    this.#call(["write", descriptor, position, buffer, bytes.length], done);
+  }
+
+  fdatasync(descriptor: number, done: Done): void {
+    this.#call(["fdatasync", descriptor], (error) => done(error));
+  }
+
+  fsync(descriptor: number, done: Done): void {
+    this.#call(["fsync", descriptor], (error) => done(error));
+  }
+
+  close(descriptor: number, done: Done): void {
+    this.#call(["close", descriptor], (error) => {
+      // The system releases the descriptor even if it reports an error.
+      this.leave();
+      done(error);
+    });
+  }
+
+  #bufferFor({ length }: Uint8Array): ArrayBuffer {
+    if (length > SPARE_BYTES) return new ArrayBuffer(length);
+    return this.#spares.pop() ?? new ArrayBuffer(SPARE_BYTES);
+  }
+
+  #call(request: Request, answered: Answered): void {
+    const ended = this.#ended;
+    if (ended !== null) {
+      void Promise.resolve().then(() => answered(ended, 0));
+      return;
+    }
+    const buffer = request[3];
+    this.#worker.postMessage(request, buffer && [buffer]);
+    this.#users += 1;
+    // As in the pool, only a call in progress keeps the process alive.
+    if (this.#calls.push(answered) === 1) this.#worker.ref();
+  }
+
+  #onReply([failure, value, buffer]: Reply): void {
+    if (this.#ended !== null) return;
+    const answered = this.#calls.shift()!;
+    if (this.#calls.length === 0) this.#worker.unref();
+    answered(failure && Object.assign(new Error(failure.message), failure), value, buffer);
+    if (buffer?.byteLength === SPARE_BYTES && this.#spares.length < MOST_SPARES) this.#spares.push(buffer);
+    this.leave();
+  }
+
+  #end(cause: unknown): void {
+    if (current === this) current = null;
+    this.#ended ??= new Error(`the thread of the log has ended: ${messageOf(cause)}`, { cause });
+    for (const answered of this.#calls.splice(0)) answered(this.#ended, 0);
+  }
+}
