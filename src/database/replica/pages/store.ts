@@ -3,7 +3,6 @@
 
 import { formatSize } from "../../../base/byte-size.js";
 import type { CancelSignal } from "../../../base/cancel.js";
-import { withoutWaiting } from "../../../base/no-descriptors.js";
 import { noSpace } from "../../../base/no-space.js";
 import { messageOf } from "../../../base/thrown.js";
 import { StateClosed, StateCorrupt } from "../../../library/for-products/errors.js";
@@ -61,7 +60,9 @@ export class PageStore implements DurableState {
 
   async openIn(place: StatePlace): Promise<void> {
     const { openDisk, salvageAdvice, isLogCompacted } = this.#options;
-    const disk = waitingPageDisk(await openDisk(place), place.waitForDescriptors ?? withoutWaiting);
+    const wait = place.waitForDescriptors;
+    const bareDisk = await openDisk(place);
+    const disk = wait === undefined ? bareDisk : waitingPageDisk(bareDisk, wait);
     const stored = await recover(disk, this.sizes, ({ message }) =>
       place.tell(`${message}. The database has been set aside as ${DAMAGED_NAME} in that folder`),
     );
