@@ -1,12 +1,16 @@
 // The log's thread does what the pool does, reports the same errors, and lives for as long as it is used.
 import assert from "node:assert/strict";
+import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
+import threads from "node:worker_threads";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
+import { WitnessMachine } from "../../replica/state/witness-machine.js";
 import { settled } from "../../wal/promise-file.js";
 import { type FileCalls, POOL_CALLS, settle } from "./file-calls.js";
 import { LogThread } from "./log-thread.js";
 import { NodeDisk } from "./node-disk.js";
+import { openStorage } from "./storage.js";
 
 const SEGMENT = "log-0000000001";
 
@@ -54,4 +58,29 @@ test("replicas share it, and it ends after the last of them and the last open fi
   const next = await LogThread.join();
   next.leave();
   assert.notEqual(next, thread);
+});
+
+test("where no thread can start, the log uses the pool, and the operator is told", async (t) => {
+  const { Worker } = threads;
+  t.after(() => {
+    threads.Worker = Worker;
+    syncBuiltinESMExports();
+  });
+  threads.Worker = class extends Worker {
+    constructor() {
+      super(assert.fail("threads are forbidden"));
+    }
+  };
+  syncBuiltinESMExports();
+  const { disk, faults, release } = await openStorage(
+    scratchFolder(),
+    () => new WitnessMachine(),
+    async () => {},
+  );
+  t.after(release);
+  assert.match(String(faults), /the thread of the log cannot start \(threads are forbidden\)/);
+  const file = await disk.open(SEGMENT, true);
+  await settled((done) => file.writeAndSync!(0, Uint8Array.of(1), done));
+  await file.close();
+  assert.deepEqual(await disk.read(SEGMENT), Uint8Array.of(1));
 });
