@@ -537,3 +537,25 @@ test("iterate in a transaction keeps its rows in a file, once the program writes
   })();
   assert.deepEqual(column(db, "SELECT count(*) FROM t WHERE a = zeroblob(99999)"), [50]);
 });
+
+test("an integrity check finds a sound FTS5 table sound after another connection's write, and loses nothing", (t) => {
+  const { database, db } = open(t);
+  const other = database.connectSync(PATIENT);
+  db.exec("CREATE VIRTUAL TABLE notes USING fts5(body); INSERT INTO notes VALUES ('apples')");
+  db.pragma("recursive_triggers = ON");
+  const search = db.prepare("SELECT body FROM notes WHERE notes MATCH 'apples' ORDER BY bm25(notes)");
+  const check = db.prepare("SELECT * FROM pragma_integrity_check").pluck();
+  search.all();
+  other.exec("INSERT INTO notes VALUES ('pears')");
+  assert.deepEqual(column(db, "PRAGMA integrity_check"), ["ok"]);
+  assert.equal([...search.iterate()].length, 1);
+  other.exec("INSERT INTO notes VALUES ('plums')");
+  assert.deepEqual([...check.iterate()], ["ok"]);
+  assert.deepEqual(
+    [column(db, "PRAGMA recursive_triggers"), column(db, "SELECT last_insert_rowid()")],
+    [[1], [1]],
+  );
+  db.exec("CREATE TEMP TABLE kept (a); INSERT INTO kept VALUES (1)");
+  check.all();
+  assert.deepEqual(column(db, "SELECT a FROM kept"), [1]);
+});

@@ -356,6 +356,25 @@ test("engine lost schema: the schema of a lost commit is forgotten, although the
     assert.equal(await findDamage(one.sessions.context), null);
   }));
 
+test("an integrity check finds a sound FTS5 table sound, although a connection has searched an older one", () =>
+  onCluster(async (one, other) => {
+    await one.client.script(
+      "CREATE VIRTUAL TABLE notes USING fts5(body); INSERT INTO notes VALUES ('apples')",
+    );
+    const afterSearchAndWrite = async <T>(check: () => Promise<T>): Promise<T> => {
+      await one.client.rows("SELECT body FROM notes WHERE notes MATCH 'apples' ORDER BY bm25(notes)");
+      await other.client.execute("INSERT INTO notes VALUES ('pears')");
+      return check();
+    };
+    assert.equal(await afterSearchAndWrite(() => findDamage(one.sessions.context)), null);
+    for (const sql of [
+      "PRAGMA integrity_check",
+      "pragma main.quick_check(3)",
+      "SELECT * FROM pragma_integrity_check",
+    ])
+      assert.deepEqual(await afterSearchAndWrite(() => one.client.rows(sql)), [["ok"]], sql);
+  }));
+
 test("engine stale failure: a write on a stale state runs again, whether it has succeeded or failed there", async () => {
   for (const [sql, rows] of [
     ["UPDATE t SET a = a + 1 RETURNING a", [[11n]]],

@@ -18,6 +18,8 @@ export type StatementKind =
 export interface SqlText {
   readonly sql: string;
   readonly kind: StatementKind;
+  /** See `isIntegrityCheck`. */
+  readonly isCheck?: boolean;
 }
 
 const NAME = String.raw`(?:[\w$\u0080-\uffff]+|(?:'[^']*')+|(?:"[^"]*")+|(?:\x60[^\x60]*\x60)+|\[[^\]]*\])`;
@@ -37,6 +39,8 @@ const CONTROL_KINDS = new Set(CONTROLS.map(({ kind }) => kind));
 const CONTROL_TOKENS = 7;
 
 const TEMPORARY = /^CREATE (?:TEMP |TEMPORARY |(?:VIRTUAL )?\w+ (?:IF NOT EXISTS )?\W?TEMP\W? \.)/;
+const CHECK = /(?:integrity|quick)_check\b/i;
+const CHECK_AS_TABLE = /\bpragma_(?:integrity|quick)_check\b/i;
 const CONTROLLING = ["BEGIN", "COMMIT", "END", "ROLLBACK", "SAVEPOINT", "RELEASE"];
 const WRITING = [
   "INSERT",
@@ -62,7 +66,15 @@ export function kindOf(sql: string): StatementKind {
 }
 
 export function sqlTextOf(sql: string): SqlText {
-  return { sql, kind: kindOf(sql) };
+  return { sql, kind: kindOf(sql), isCheck: isIntegrityCheck(sql) };
+}
+
+/**
+ * Such a statement needs a fresh connection. FTS5 checks its index against a cache that it does not refresh first, so a
+ * connection that has used the table finds it damaged after another connection's write.
+ */
+export function isIntegrityCheck(sql: string): boolean {
+  return CHECK.test(sql) && (headOf(sql, 1) === "PRAGMA" || CHECK_AS_TABLE.test(sql));
 }
 
 export function isControl(kind: StatementKind): boolean {

@@ -28,7 +28,8 @@ export class Connections {
     this.#isInPlace = isInPlace;
   }
 
-  take(stream: number, view: View, now: number): Connection {
+  /** With `wantsFresh`, a stream that is not bound gets a connection that has run nothing. */
+  take(stream: number, view: View, now: number, wantsFresh: boolean): Connection {
     const mayUse = (connection: Connection): boolean =>
       view instanceof Draft || !this.#sawDraft.has(connection);
     const bound = this.#bound.get(stream);
@@ -38,7 +39,7 @@ export class Connections {
     }
     const spare = this.#spare;
     this.#spare = null;
-    if (spare !== null && mayUse(spare) && now < this.#openedAt + LIFE_MS) return spare;
+    if (spare !== null && !wantsFresh && mayUse(spare) && now < this.#openedAt + LIFE_MS) return spare;
     if (spare !== null) this.#close(spare);
     this.#openedAt = now;
     return new Connection(this.#engine, view, this.#isInPlace);

@@ -14,6 +14,7 @@ import type { Conditions, Connection } from "../engine/connection.js";
 import { Engine } from "../engine/engine.js";
 import { errorOfFile } from "../engine/handle.js";
 import type { EngineSettings } from "../engine/settings.js";
+import { isIntegrityCheck } from "../engine/statement-kind.js";
 import type { EngineHost } from "../engine/vfs.js";
 import { Draft, snapshotView, type View } from "../engine/views.js";
 import type { WasmModule } from "../engine/wasm.js";
@@ -157,7 +158,8 @@ export class Runner {
       binding: "none",
     };
     const stateBefore = view.state;
-    const connection = orError(() => this.#connections.take(task.stream, view, this.#host.now()));
+    const isCheck = task.queries.some(({ sql }) => isIntegrityCheck(sql));
+    const connection = orError(() => this.#connections.take(task.stream, view, this.#host.now(), isCheck));
     if (connection instanceof SqlError) return { ...result, failure: failureOf(connection) };
     const ownError = orError(() => {
       connection.lend(view, task.values);

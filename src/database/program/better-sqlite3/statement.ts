@@ -5,8 +5,8 @@ import {
   foreignKeysSetBy,
   isControl,
   isDeferredBegin,
-  kindOf,
   type SqlText,
+  sqlTextOf,
 } from "../../engine/statement-kind.js";
 import type { SyncColumn, SyncDatabase, SyncRunResult, SyncStatement } from "./api.js";
 import type { Link } from "./link.js";
@@ -42,7 +42,8 @@ export class Statement implements SyncStatement {
   readonly database: SyncDatabase;
 
   constructor(database: SyncDatabase, link: Link, sql: string) {
-    const kind = kindOf(sql);
+    const text = sqlTextOf(sql);
+    const { kind } = text;
     link.checkFree();
     // ROLLBACK and the switch for foreign keys must work without a majority too.
     const facts =
@@ -50,7 +51,7 @@ export class Statement implements SyncStatement {
         ? { names: [], hasRows: false, isReadOnly: kind !== "begin" || isDeferredBegin(sql) }
         : link.run(link.session.inspect(sql, factsOf, true));
     this.#link = link;
-    this.#text = { sql, kind };
+    this.#text = text;
     this.#binder = new Binder(facts.names);
     this.#form = { shape: "object", hasSafeIntegers: link.hasSafeIntegers };
     this.reader = facts.hasRows;

@@ -3,6 +3,7 @@
 // open (Y1). In a transaction, or beside temporary tables, it needs the session's connection. It then reads its
 // remaining rows into a file before that runs anything that would disturb it.
 import type { SqlError } from "../../../sql/queries/sql-error.js";
+import { isIntegrityCheck } from "../../engine/statement-kind.js";
 import type { View } from "../../engine/views.js";
 import { Cursor, type CursorPlace, type CursorQuery } from "./cursor.js";
 import { LocalConnection } from "./local-connection.js";
@@ -37,6 +38,7 @@ export class Cursors {
       this.readAhead();
       return this.#openOnConnection({ view, onEnd: () => context.pins.release(pin) }, query);
     }
+    if (isIntegrityCheck(query.sql)) this.forgetSpare();
     const runner =
       this.#spare ?? new StatementRunner(context, new LocalConnection(context, values, functions.list));
     this.#spare = null;

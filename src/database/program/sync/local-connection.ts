@@ -124,6 +124,14 @@ export class LocalConnection {
     else this.settle(draft, true, this.lastCheckpoint);
   }
 
+  /**
+   * Only outside a transaction. The next `use` opens another connection, unless this one has temporary objects, or
+   * functions: one of those may be running the statement that asks for this.
+   */
+  renew(): void {
+    if (!this.hasTemporaryObjects && this.functions.list.length === 0) this.close();
+  }
+
   /** Rolls back an open transaction. The next `use` opens another connection. */
   close(): void {
     const { connection } = this;

@@ -260,6 +260,7 @@ export class SyncSession implements CallbackSession {
     const hasForeignKeys = statement.kind === "pragma" ? foreignKeysSetBy(statement.sql) : null;
     if (hasForeignKeys !== null)
       return this.#local.setValues(withForeignKeys(this.#local.values, hasForeignKeys));
+    if (statement.isCheck === true) this.#local.renew();
     // A write to a temporary table needs no lock.
     if (statement.kind !== "write" || this.#local.hasTemporaryObjects || this.isReadOnly) {
       const pin = yield* this.#pin();
