@@ -47,6 +47,15 @@ const shared = jsonMachine(right);
 const CLOCK =
   /^the same commands must lead to the same state on two machines: apply may use only the state.*not the clock/;
 
+const LATE_COPY =
+  /^a snapshot must not contain commands applied after .*: copy the state before the first await/;
+
+/** `copy` takes the state at the time of its call. */
+function withSnapshot(snapshot: (copy: () => AsyncIterable<Uint8Array>) => AsyncIterable<Uint8Array>) {
+  const machine = jsonMachine(right);
+  return { ...machine, snapshot: () => snapshot(() => machine.snapshot()) };
+}
+
 const MISTAKES: readonly [string, () => Machine, RegExp][] = [
   [
     "the time in milliseconds",
@@ -89,6 +98,24 @@ const MISTAKES: readonly [string, () => Machine, RegExp][] = [
     },
     /^between two steps, a query must see the state before the command/,
   ],
+  [
+    "a snapshot that reads the state after an await",
+    () =>
+      withSnapshot(async function* (copy) {
+        await null;
+        yield* copy();
+      }),
+    LATE_COPY,
+  ],
+  [
+    "a snapshot that reads the state after a yield",
+    () =>
+      withSnapshot(async function* (copy) {
+        yield new Uint8Array(0);
+        yield* copy();
+      }),
+    LATE_COPY,
+  ],
   ["one machine for all", () => shared, /^make\(\) must return a new machine each time/],
   [
     "apply as a reducer",
@@ -123,4 +150,12 @@ test("a correct machine passes, even if it works with dates from its commands", 
   };
   assert.equal(await complaints(applying(apply)), "");
   assert.ok(Math.abs(Date.now() - performance.timeOrigin - performance.now()) < 1_800_000);
+});
+
+test("a snapshot may be an async generator that copies the state in its first step", async () => {
+  const make = () =>
+    withSnapshot(async function* (copy) {
+      yield* copy();
+    });
+  assert.equal(await complaints(make), "");
 });

@@ -2,6 +2,7 @@
 // `for (const { name, run } of machineContract) test(name, () => run(subject));`
 import { assert } from "../../base/assert.js";
 import { anHourLater } from "./another-time.js";
+import { begun } from "./begun-snapshot.js";
 import type { Stamp, StateMachine } from "./machine.js";
 import { resultText } from "./result-text.js";
 import { isPromise } from "./synchronous.js";
@@ -76,10 +77,13 @@ async function* copiesOf(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Uint
   for await (const chunk of chunks) yield chunk.slice();
 }
 
-/** Commits first, if the machine's snapshots need that. */
-async function snapshotOf<C, R, Q, A>(machine: StateMachine<C, R, Q, A>): Promise<AsyncIterable<Uint8Array>> {
-  const { durable } = machine;
+/** Commits, if the machine's snapshots need that. */
+async function prepareSnapshot<C, R, Q, A>({ durable }: StateMachine<C, R, Q, A>): Promise<void> {
   if (durable?.snapshotsLastCommit === true) await durable.commit(durable.held().slot + 1, new Uint8Array(0));
+}
+
+async function snapshotOf<C, R, Q, A>(machine: StateMachine<C, R, Q, A>): Promise<AsyncIterable<Uint8Array>> {
+  await prepareSnapshot(machine);
   return machine.snapshot();
 }
 
@@ -105,15 +109,18 @@ async function isFrozen<C, R, Q, A>(subject: ContractSubject<C, R, Q, A>): Promi
   const from = await subject.make();
   apply(from, subject.commands.slice(0, half), 1);
   const before = await subject.describe(from);
-  const chunks = await snapshotOf(from);
+  await prepareSnapshot(from);
+  // As in a replica, the first step runs at once. No promise settles before the next command.
+  const chunks = begun(copiesOf(from.snapshot()));
   apply(from, subject.commands.slice(half), half + 1);
   if (from.durable?.snapshotsLastCommit === true)
     await from.durable.commit(subject.commands.length, new Uint8Array(0));
   const into = await subject.make();
-  await into.restore(copiesOf(chunks));
+  await into.restore(chunks);
   assert(
     (await subject.describe(into)) === before,
-    "a snapshot must not contain commands applied after snapshot() was called",
+    "a snapshot must not contain commands applied after snapshot() was called: copy the state before the first " +
+      "await or yield",
   );
   await from.durable?.close();
   await into.durable?.close();

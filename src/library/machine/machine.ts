@@ -174,8 +174,10 @@ export interface StateMachine<Command, Result, Query, Answer> {
   query(query: Query, signal?: CancelSignal, now?: number): Answer | Promise<Answer>;
   /**
    * The whole state at the time of the call, in chunks. Commands applied while it is read must not show in it. The
-   * memory of a chunk may be reused for the next one. `protocolVersion` is only for machines with `durable`: every
-   * replica of the cluster understands that version of Synod's protocol.
+   * replica asks for the first chunk at once, so `async *snapshot()` is right if it copies the state before its first
+   * `await` or `yield`. A snapshot that is not read to its end gets a call of `return`. The memory of a chunk may be
+   * reused for the next one. `protocolVersion` is only for machines with `durable`: every replica of the cluster
+   * understands that version of Synod's protocol.
    */
   snapshot(protocolVersion?: number): AsyncIterable<Uint8Array>;
   /**

@@ -262,3 +262,49 @@ test("no command is applied while a long state is copied, and the snapshot has t
   assert.equal(seen.at(-1), "copied false");
   assert.equal(machine.held().slot, 1);
 });
+
+/** A counter whose snapshot is written in the obvious way. */
+function counter() {
+  const seen = { total: 0, ended: 0 };
+  const machine: StateMachine<null, number, null, number> = {
+    encode: () => new Uint8Array(1),
+    decode: () => null,
+    apply: () => ++seen.total,
+    query: () => seen.total,
+    async *snapshot() {
+      try {
+        yield Uint8Array.of(seen.total);
+      } finally {
+        seen.ended += 1;
+      }
+    },
+    async restore(chunks) {
+      for await (const chunk of chunks) seen.total = chunk[0]!;
+    },
+  };
+  return { machine, seen };
+}
+
+test("an async generator saves the state of its slot, although commands follow at once", async () => {
+  const disk = new MemoryDisk();
+  const machine = await SnapshottedMachine.open(counter().machine, await SnapshotFiles.open(disk), PORTS);
+  machine.apply(null, 1);
+  const commit = machine.commit(1, new Uint8Array(0));
+  machine.apply(null, 2);
+  await commit;
+  const again = await SnapshottedMachine.open(counter().machine, await SnapshotFiles.open(disk), PORTS);
+  assert.deepEqual([again.held().slot, again.query(null)], [1, 1]);
+});
+
+test("a snapshot that is begun and not read is ended", async () => {
+  const { machine: own, seen } = counter();
+  const ports = { ...PORTS };
+  const machine = await SnapshottedMachine.open(own, await SnapshotFiles.open(new MemoryDisk()), ports);
+  await machine.commit(1, new Uint8Array(0));
+  // The file is there already, as after an installation.
+  await machine.commit(1, new Uint8Array(0));
+  assert.equal(seen.ended, 2);
+  ports.beforeWriting = () => Promise.reject(new Error("the disk fails"));
+  await assert.rejects(machine.commit(2, new Uint8Array(0)), /the disk fails/);
+  assert.equal(seen.ended, 3);
+});

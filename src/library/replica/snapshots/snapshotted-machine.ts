@@ -5,6 +5,7 @@ import { assert } from "../../../base/assert.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
+import { begun } from "../../machine/begun-snapshot.js";
 import {
   type DurableState,
   type MachineControl,
@@ -147,17 +148,21 @@ export class SnapshottedMachine<Command, Result, Query, Answer>
     }
   }
 
-  async #write(state: HeldState, copy: Promise<AsyncIterable<Uint8Array>>): Promise<void> {
+  async #write(state: HeldState, copy: Promise<AsyncIterableIterator<Uint8Array>>): Promise<void> {
     const chunks = await copy;
-    await this.#ports.beforeWriting();
-    // After an installation the file is already there: the state after a slot is the same on every replica.
-    if (this.#files.newest?.slot !== state.slot) await this.#files.write(state.slot, state.meta, chunks);
+    try {
+      await this.#ports.beforeWriting();
+      // After an installation the file is already there: the state after a slot is the same on every replica.
+      if (this.#files.newest?.slot !== state.slot) await this.#files.write(state.slot, state.meta, chunks);
+    } finally {
+      await chunks.return?.();
+    }
     this.#held = state;
     await this.#files.removeOld();
   }
 
   /** A copy of the state at the time of the call. */
-  async #copy(protocolVersion: number): Promise<AsyncIterable<Uint8Array>> {
+  async #copy(protocolVersion: number): Promise<AsyncIterableIterator<Uint8Array>> {
     const { now, pause, onCopied } = this.#ports;
     if (this.#machine.snapshotInSteps === undefined) return notHeldOf(() => this.#machine.snapshot());
     const copy: Uint8Array[] = [];
@@ -199,14 +204,14 @@ function notHeld(error: unknown): unknown {
 /** Marks errors of the machine, to tell them from those of the disk. */
 function notHeldOf(
   snapshot: () => Iterable<Uint8Array> | AsyncIterable<Uint8Array>,
-): AsyncIterable<Uint8Array> {
+): AsyncIterableIterator<Uint8Array> {
   let chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
   try {
     chunks = snapshot();
   } catch (error) {
     throw notHeld(error);
   }
-  return passOn(chunks);
+  return begun(passOn(chunks));
 }
 
 async function* passOn(chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

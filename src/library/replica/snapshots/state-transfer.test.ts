@@ -51,7 +51,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
     },
   };
   const during = { suspend: async () => {}, restore: async () => {} };
-  const made = { chunks: 1, ended: 0, begun: 0 };
+  const made = { chunks: 1, ended: 0, begun: 0, steps: 0 };
   const faults: string[] = [];
   const time = { now: 0 };
   const space = new SpaceOfTest(
@@ -83,6 +83,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
           made.begun += 1;
           let left = made.chunks;
           const next = async () => {
+            made.steps += 1;
             await new Promise(setImmediate);
             return { done: left-- === 0, value: new Uint8Array(1 << 14) };
           };
@@ -343,6 +344,13 @@ test("while the disk is full, no snapshot is made or fetched, and one in progres
   space.isTaken = true;
   await settled();
   assert.deepEqual([made.ended, files.newest, disk.names(), faults.length], [1, null, before, 1]);
+});
+
+test("the first step of a durable machine's snapshot runs before any further command can", async () => {
+  const { made, transfer } = await fixture();
+  transfer.serve(2);
+  assert.deepEqual([made.begun, made.steps], [1, 1]);
+  await transfer.idle();
 });
 
 test("a snapshot that is being received is given up when the disk is full", async () => {

@@ -8,6 +8,7 @@ import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Message } from "../../../paxos/terms/message.js";
 import type { Words } from "../../faults/sentence.js";
+import { begun } from "../../machine/begun-snapshot.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import type { Wal } from "../../wal/wal.js";
 import type { SnapshotMessage } from "../../wire/snapshot-messages.js";
@@ -117,7 +118,7 @@ export class StateTransfer<C, R, Q, A> {
         const committed = isOfCommit ? held.durable.held() : null;
         const slot = committed?.slot ?? executor.appliedUpTo;
         if (held.isSnapshotted || slot < wal.compactedUpTo || committed?.slot === 0) return null;
-        const chunks = held.machine.snapshot(versionInForce(executor.roster));
+        const chunks = begun(held.machine.snapshot(versionInForce(executor.roster)));
         return { slot, meta: committed?.meta ?? executor.meta(), chunks: space.checked(chunks) };
       },
       hasten: () => committer.hasten(ports.clock.now()),
