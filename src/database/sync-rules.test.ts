@@ -1,5 +1,7 @@
 // The rules of synchronous connections, clause by clause, in virtual time.
 import assert from "node:assert/strict";
+import { FIRST_ID } from "./blocks/blocks.js";
+import type { Entry } from "./blocks/changes/entry.js";
 import { TIMEOUTS } from "./cluster-for-tests.js";
 import { drive, openCursor, SAME } from "./sync-for-tests.js";
 import {
@@ -40,6 +42,33 @@ scene(
     assert.equal(await run(COUNT), 0n);
     await own.client.execute(INSERT);
     assert.equal(await run(COUNT), 1n);
+  },
+  { maxAgeMs: 60_000 },
+);
+
+scene(
+  "Y1 paused slot: a read sees a commit that is applied, although its slot has not ended",
+  async ({ run, own, cluster }) => {
+    const { replica, machine } = cluster.life(own.id);
+    let isStuck = true;
+    Object.assign(machine, {
+      *applyInSteps(entry: Entry) {
+        while (entry.kind === "abort" && isStuck) yield;
+        return machine.apply(entry);
+      },
+    });
+    // Otherwise no virtual time would pass between its steps.
+    replica.clock.soon = (task) => void replica.clock.at(replica.clock.now() + 0.1, task);
+    const propose = replica.propose.bind(replica);
+    replica.propose = async (entry) =>
+      (await Promise.all([propose(entry), propose({ kind: "abort", id: FIRST_ID })]))[0];
+    assert.equal(await run(COUNT), 0n);
+    const { version } = machine.durable.state.current;
+    const inserted = own.client.execute(INSERT);
+    while (machine.durable.state.current.version === version) await cluster.sleep(1);
+    assert.equal(await run(COUNT), 1n);
+    isStuck = false;
+    await inserted;
   },
   { maxAgeMs: 60_000 },
 );

@@ -108,6 +108,9 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
     case "announce":
       heartbeats.announceTo(p, event.to, now, out);
       return;
+    case "slotLimit":
+      p.flowControl.slotLimit = Math.max(1, event.commands);
+      return;
     // Connections and clocks.
     case "linkUp":
       onLinkUp(p, event.peer, now, out);

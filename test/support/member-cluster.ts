@@ -100,7 +100,7 @@ export class MemberCluster {
     const { size = 1, witness, version = PROTOCOL_VERSION } = options;
     const dice = new PlainDice(0);
     this.#options = options;
-    const settings = { ...drawSettings(dice), size, witness };
+    const settings = { ...drawSettings(dice), size, witness, commandMs: 0 };
     this.site = new Site(new RunLog(this.time), dice, settings, {
       follow: () => {},
       backupDirectory: () => assert.fail("no backups are scheduled"),

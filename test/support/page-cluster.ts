@@ -73,16 +73,10 @@ export class ExecutedEntries {
   }
 
   follow({ id, machine, replica }: PageLife): void {
-    let lastSlot = 0;
-    let place = 0;
     replica.listenToExecution({
-      replaced: () => {
-        lastSlot = 0;
-      },
-      executed: (slot, payload, isApplied) => {
+      replaced: () => {},
+      executed: (slot, place, payload, isApplied) => {
         this.#time.queue.isStirred = true;
-        place = slot === lastSlot ? place + 1 : 0;
-        lastSlot = slot;
         const known = this.#results.get(`${slot}.${place}`);
         this.#results.set(`${slot}.${place}`, isApplied);
         if (known === undefined)

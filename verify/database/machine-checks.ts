@@ -135,7 +135,9 @@ export async function untilMended(world: DatabaseCluster, reach: Reach): Promise
   // A program that goes on writing can have one replica a slot ahead of another.
   const digests = new Map<number, unknown>();
   for (const { replica, machine } of world.serving) {
-    const { appliedUpTo } = replica.status();
+    const { appliedUpTo, chosenUpTo } = replica.status();
+    // It may have executed a part of the next slot.
+    if (appliedUpTo < chosenUpTo) continue;
     const digest = machine.digest();
     assert.equal(digest, digests.get(appliedUpTo) ?? digest, "agreement: digests differ");
     digests.set(appliedUpTo, digest);

@@ -46,6 +46,12 @@ export const SQL_SCENARIOS: Scenarios = {
     lastingFault: "a minority stays short of CPU",
     inquiryMs: [1200, 3000],
   },
+  "slow-commands": {
+    programHangs: false,
+    lastingFault: "a minority's commands stay slow",
+    hasSlowExecution: true,
+    hasSmallStatements: true,
+  },
   "hung-migrator": { programHangs: true, hang: "a program hangs in exclusively" },
   "hung-transaction": { programHangs: true, hang: "a program hangs in a transaction" },
   "hung-leader": { programHangs: true, hang: "a program hangs with work for lead", staysIdle: true },

@@ -1,4 +1,4 @@
-// Planted bugs in commands that are executed in steps.
+// Planted bugs in slots and commands that are executed in steps.
 import type { Mutant } from "./mutant.js";
 
 const EXECUTOR = "src/library/replica/state/executor.ts";
@@ -31,5 +31,37 @@ export const STEP_MUTANTS: readonly Mutant[] = [
     replace: "if (false)",
     also: UNCHECKED,
     caughtBy: { search: "cluster", scenario: "tiny-sizes", check: "no record is newer than its commit" },
+  },
+  {
+    name: "steps none",
+    what: "a slot of many short commands is executed without a pause",
+    file: EXECUTOR,
+    find: "stepAt >= sliceAt + SLICE_MS",
+    replace: "false",
+    caughtBy: { search: "cluster", scenario: "slow-commands", check: "keepsLeader" },
+  },
+  {
+    name: "steps replied",
+    what: "a caller gets its reply before the slot has ended",
+    file: EXECUTOR,
+    find: "this.#slotLimit.add(commandMs);",
+    replace: "this.#slotLimit.add(commandMs); this.#sendReplies();",
+    caughtBy: { search: "cluster", scenario: "slow-commands", check: "repliesAfterSlot" },
+  },
+  {
+    name: "steps snapshot",
+    what: "a snapshot lacks the commands that a slot has executed so far",
+    file: "src/library/replica/snapshots/state-transfer.ts",
+    find: "executor.begunUpTo",
+    replace: "executor.appliedUpTo",
+    caughtBy: { search: "cluster", scenario: "slow-commands", check: "snapshotIsCurrent" },
+  },
+  {
+    name: "steps long slots",
+    what: "the leader fills its slots although commands have been slow",
+    file: "src/paxos/steps/phase-2.ts",
+    find: ", p.flowControl.slotLimit",
+    replace: "",
+    caughtBy: { search: "cluster", scenario: "slow-commands", check: "shortSlots" },
   },
 ];

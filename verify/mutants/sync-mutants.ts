@@ -33,8 +33,23 @@ export const SYNC_MUTANTS: readonly Mutant[] = [
     name: "Y1 own writes",
     what: "a pin is used again although the state has moved on",
     file: "src/database/program/sync/read-pins.ts",
-    find: "pin?.appliedUpTo !== appliedUpTo",
+    find: "pin?.revision !== revision",
     replace: "pin === null",
+    caughtBy: BY_TEST,
+  },
+  {
+    name: "Y1 paused slot",
+    what: "a pin is used again until a slot has ended",
+    file: "src/database/replica/serving/publisher.ts",
+    find: "replica.revision",
+    replace: "replica.appliedUpTo",
+    also: [
+      {
+        file: "src/database/replica/serving/sync-server.ts",
+        find: "replica.revision",
+        replace: "replica.appliedUpTo",
+      },
+    ],
     caughtBy: BY_TEST,
   },
   {

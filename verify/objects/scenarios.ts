@@ -70,6 +70,13 @@ export const SCENARIOS: Scenarios = {
     hasStory: false,
     trial: "paused",
   },
+  slowMinority: {
+    ...THREE_COPIES,
+    hasStory: false,
+    trial: "sick",
+    lastingFault: "a minority's commands stay slow",
+    hasSlowExecution: true,
+  },
   renamedField: { ...THREE_COPIES, ...withStory("renameField"), renameMustServe: true },
   lateMerge: withStory("mergeLate"),
   typo: withStory("rollBackTypo"),

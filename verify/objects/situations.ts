@@ -70,8 +70,11 @@ export const SITUATIONS = [
 ] as const;
 
 export const SHARD_SITUATIONS = [
-  // The search `shard-trials` has a scenario for this one.
-  ...COMMON.filter((situation) => situation !== "a minority stays short of CPU"),
+  // The search `shard-trials` has scenarios for these.
+  ...COMMON.filter(
+    (situation) =>
+      situation !== "a minority stays short of CPU" && situation !== "a minority's commands stay slow",
+  ),
   "a message arrives at another shard",
   "a message arrives twice at another shard",
   "a copy is sent a snapshot",

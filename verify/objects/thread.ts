@@ -62,7 +62,8 @@ export class Thread {
       life.resume();
     };
     this.#log.tell("-", `a command keeps its thread busy for ${ms} ms`);
-    life.keepBusy(ms);
+    life.work(ms);
+    life.isPaused = true;
     resumeLater().catch(this.#log.fail);
   }
 }

@@ -60,5 +60,12 @@ export const SCENARIOS: Scenarios = {
     hasQuota: false,
     lastingFault: "a minority stays short of CPU",
   },
+  "slow-commands": {
+    size: 3,
+    isReckless: false,
+    hasQuota: false,
+    lastingFault: "a minority's commands stay slow",
+    hasSlowExecution: true,
+  },
   "rolling-replacement": { ...DISCOVERED, isReckless: false, replacesAll: true },
 };

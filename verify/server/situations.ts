@@ -2,7 +2,7 @@
 // docs/internals/verification.md has a row for each feature.
 
 import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
-import { LASTING_FAULTS, RESTORE_SITUATIONS } from "../world/situations.js";
+import { LASTING_FAULTS, RESTORE_SITUATIONS, SLOT_PAUSES } from "../world/situations.js";
 
 export const SITUATIONS = {
   discovery: [
@@ -99,7 +99,7 @@ export const SITUATIONS = {
   "the log archive": ARCHIVE_SITUATIONS,
   "snapshots between members": ["a member installs a snapshot"],
   "repair of a store": ["a member restarts to rebuild its store"],
-  "lasting faults": LASTING_FAULTS,
+  "lasting faults": [...LASTING_FAULTS, SLOT_PAUSES],
   "full disks and memory": [
     "a member has a full disk",
     "the leader restarts beside a full disk",

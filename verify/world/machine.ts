@@ -53,6 +53,7 @@ export class Machine {
   /** It asks the others for its place, which an operator has reserved. */
   joins = false;
   inquiryMs = 0;
+  commandMs: number;
   /** Null while it is down. */
   process: Process | null = null;
 
@@ -63,6 +64,7 @@ export class Machine {
     this.version = version;
     this.dice = site.dice.fork(`machine ${name}`);
     this.priority = site.settings.hasPriorities ? this.dice.below(4) : 0;
+    this.commandMs = site.settings.commandMs;
     this.#newDisk();
   }
 

@@ -2,7 +2,7 @@
 
 import { hostPortText } from "../../src/base/host-port.js";
 import { sleep } from "../../src/base/wait.js";
-import { StateCorrupt } from "../../src/library/machine/machine.js";
+import { StateCorrupt, type StateMachine } from "../../src/library/machine/machine.js";
 import type { BackupOwner, BackupPlan } from "../../src/library/node/backup/plan.js";
 import type { Directory } from "../../src/library/node/backup/scheduled-backups.js";
 import { assertNoRemains } from "../../src/library/node/directory/whole-directory.js";
@@ -21,13 +21,15 @@ import type { MemberHost } from "../../src/server/member/host.js";
 import type { Member } from "../../src/server/member/member.js";
 import type { Task } from "../../src/testing/virtual/event-queue.js";
 import type { SimNetwork } from "../../src/testing/virtual/network.js";
-import { ProcessLife } from "../../src/testing/virtual/process-life.js";
+import type { ProcessLife } from "../../src/testing/virtual/process-life.js";
 import type { Dice } from "../dice.js";
 import type { SimDisk } from "../sim/world/disk.js";
+import { WorkingLife } from "../sim/world/working-life.js";
 import { drawStoreSizes } from "../sizes.js";
 import { storesOf } from "./directory.js";
 import type { RunLog } from "./run-log.js";
 import type { Settings } from "./settings.js";
+import { SLOT_PAUSES } from "./situations.js";
 
 /** Clocks run faster or slower by up to this much, and show times of day that are up to `SKEW_MS` apart. */
 export const DRIFT = 0.02;
@@ -52,6 +54,8 @@ export interface Hardware {
   medium: MemoryMedium;
   /** How long its process takes over each inquiry that it asks or answers. Only a starved one takes any time. */
   readonly inquiryMs: number;
+  /** How long its process takes to execute each command. */
+  readonly commandMs: number;
 }
 
 export interface HostSite {
@@ -68,38 +72,14 @@ export interface HostSite {
 }
 
 /** Knows its timers, because any of them would keep a real process from ending. */
-export class CountingLife extends ProcessLife {
+export class CountingLife extends WorkingLife {
   readonly timers = new Map<unknown, () => void>();
-  /** What the clock shows until true time has caught up. */
-  #busyUntil = Number.NEGATIVE_INFINITY;
-
-  /** The code that runs now takes `ms`. No task runs until `resume` is called after that time. */
-  keepBusy(ms: number): void {
-    this.#busyUntil = this.now() + ms;
-    this.isPaused = true;
-  }
-
-  get isBusy(): boolean {
-    return super.now() < this.#busyUntil;
-  }
-
-  override now(): number {
-    return Math.max(super.now(), this.#busyUntil);
-  }
-
-  override resume(): void {
-    if (!this.isBusy) super.resume();
-  }
 
   override at(at: number, task: () => void): Task {
-    // The delay counts from the true time.
-    const busyUntil = this.#busyUntil;
-    this.#busyUntil = Number.NEGATIVE_INFINITY;
     const timer = super.at(at, () => {
       this.timers.delete(timer);
       task();
     });
-    this.#busyUntil = busyUntil;
     this.timers.set(timer, task);
     return timer;
   }
@@ -180,6 +160,32 @@ export class Process {
     }
     this.#freeAt = Math.max(this.#freeAt, now) + inquiryMs;
     this.life.after(this.#freeAt - now, task);
+  }
+
+  /** Makes each command of `machine` take as long as the hardware needs at that time. */
+  pace<C, R, Q, A>(machine: StateMachine<C, R, Q, A>): void {
+    const { life } = this;
+    const { apply, applyInSteps } = machine;
+    let lastSlot = 0;
+    const work = (slot: number): void => {
+      const { commandMs } = this.#machine;
+      if (commandMs === 0) return;
+      if (slot === lastSlot && !life.isBusy) this.#site.log.reach(SLOT_PAUSES);
+      lastSlot = slot;
+      life.work(commandMs);
+    };
+    // A machine with steps may call its own `apply`.
+    if (applyInSteps === undefined) {
+      machine.apply = (command, slot) => {
+        work(slot);
+        return apply.call(machine, command, slot);
+      };
+    } else {
+      machine.applyInSteps = (command, slot) => {
+        work(slot);
+        return applyInSteps.call(machine, command, slot);
+      };
+    }
   }
 
   #disconnect(): void {
@@ -291,7 +297,9 @@ export class Process {
               : null;
           if (!machine.disk.memory.has(IDENTITY_NAME)) await assertNoRemains(storesOf(machine), disk);
           const { isWitness } = await prepare(disk);
-          return { disk, machine: restored ?? (await open(isWitness)), release: async () => {} };
+          const opened = restored ?? (await open(isWitness));
+          if (!(opened instanceof WitnessMachine)) this.pace(opened);
+          return { disk, machine: opened, release: async () => {} };
         },
     };
   }

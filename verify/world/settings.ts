@@ -3,6 +3,8 @@ import { PREVIOUS_VERSION, PROTOCOL_VERSION } from "../../src/base/protocol-vers
 import type { Dice } from "../dice.js";
 
 const SIZES = [1, 2, 3, 3, 3, 3, 5];
+/** Just longer than a slice of the executor, so that a slot pauses after each of its commands. */
+const SLOW_COMMAND_MS = 5.5;
 
 export interface Settings {
   /** How many members form the cluster. */
@@ -21,6 +23,8 @@ export interface Settings {
   readonly retentionMs: number;
   readonly leaderLeaseMs: number;
   readonly hasPriorities: boolean;
+  /** How long each command takes on a sound machine. */
+  readonly commandMs: number;
   /** Otherwise the clocks of the machines drift, and show different times of day. */
   readonly hasExactClocks?: boolean;
 }
@@ -43,6 +47,7 @@ export function drawSettings(dice: Dice): Settings {
     retentionMs: either("hasRetention", 0.5, [1000, 3000]),
     leaderLeaseMs: either("hasLeaderLease", 0.4, [300, 1000]),
     hasPriorities: dice.decide("hasPriorities", 0.4),
+    commandMs: dice.fork("execution").decide("hasSlowExecution", 0.2) ? SLOW_COMMAND_MS : 0,
   };
 }
 

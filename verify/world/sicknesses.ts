@@ -38,6 +38,9 @@ export const SICKNESSES: Record<LastingFault, (patient: Patient) => unknown> = {
   "a minority's clocks stay wrong": ({ site, machine }) =>
     machine.setClockError(site.dice.pick([-DAY_MS, DAY_MS])),
   "a minority stays short of CPU": starve,
+  "a minority's commands stay slow": ({ site, machine }) => {
+    machine.commandMs = site.dice.choose("commandMs", [10, 30, 60]);
+  },
 };
 
 /** Ends any of the `AILMENTS`. */
@@ -49,6 +52,7 @@ export function endAilment(machine: Machine): void {
 export function cure(site: Site, machine: Machine): void {
   endAilment(machine);
   machine.inquiryMs = 0;
+  machine.commandMs = site.settings.commandMs;
   if (machine.process !== null) machine.setClockError(0);
   site.mendLinks();
 }

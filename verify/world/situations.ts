@@ -13,6 +13,7 @@ export const LASTING_FAULTS = [
   "a minority's links stay thin",
   "a minority's clocks stay wrong",
   "a minority stays short of CPU",
+  "a minority's commands stay slow",
 ] as const;
 
 export type LastingFault = (typeof LASTING_FAULTS)[number];
@@ -20,6 +21,8 @@ export type LastingFault = (typeof LASTING_FAULTS)[number];
 export function isAilment(fault: string): fault is (typeof AILMENTS)[number] {
   return AILMENTS.some((ailment) => ailment === fault);
 }
+
+export const SLOT_PAUSES = "a slot pauses between two commands";
 
 export const RESTORE_SITUATIONS = [
   "a restored copy starts while a machine with newer data is down",

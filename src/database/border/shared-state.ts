@@ -7,6 +7,8 @@ export interface PublishedState {
   readonly isOpen: boolean;
   readonly leadingBallot: number;
   readonly appliedUpTo: number;
+  /** It grows whenever the state may have changed, also in a slot that has not ended. */
+  readonly revision: number;
   /** These two are as `Context` has them. */
   readonly busyCalls: number;
   readonly needsFence: boolean;
@@ -34,6 +36,7 @@ const Field = {
   idHigh: 9,
   idLow: 10,
   needsFence: 11,
+  revision: 12,
 } as const;
 const FIELDS = Object.keys(Field).length;
 
@@ -146,6 +149,7 @@ function encode(state: PublishedState, fields: Float64Array): void {
   fields[Field.hasStopped] = Number(!state.isOpen);
   fields[Field.leadingBallot] = state.leadingBallot;
   fields[Field.appliedUpTo] = state.appliedUpTo;
+  fields[Field.revision] = state.revision;
   fields[Field.busyCalls] = state.busyCalls;
   fields[Field.needsFence] = Number(state.needsFence);
   fields[Field.freshUntil] = state.freshUntil;
@@ -166,6 +170,7 @@ function decode(fields: Float64Array): PublishedState {
     isOpen: fields[Field.hasStopped] === 0,
     leadingBallot: fields[Field.leadingBallot]!,
     appliedUpTo: fields[Field.appliedUpTo]!,
+    revision: fields[Field.revision]!,
     busyCalls: fields[Field.busyCalls]!,
     needsFence: fields[Field.needsFence] === 1,
     snapshot: version === 0 ? null : { id, size: fields[Field.size]!, version },

@@ -34,7 +34,7 @@ export interface Grant {
 }
 
 export interface GrantedPin extends Grant {
-  readonly appliedUpTo: number;
+  readonly revision: number;
   /** Otherwise the state is only as fresh as `maxAgeMs` or `freshVersion` says. */
   readonly hasCaughtUp: boolean;
 }

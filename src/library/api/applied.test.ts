@@ -146,14 +146,14 @@ test("the number and the size of the commands in memory are limited", () => {
   const history = new History<string>();
   history.replaced(10);
   const payload = new Uint8Array(1);
-  for (let slot = 11; slot <= 10_010; slot += 1) history.executed(slot, payload, "");
+  for (let slot = 11; slot <= 10_010; slot += 1) history.executed(slot, 0, payload, "");
   assert.equal(history.get(history.before(11))!.slot, 11);
   const slow = history.before(11);
-  history.executed(10_011, payload, "");
+  history.executed(10_011, 0, payload, "");
   assert.throws(() => history.get(slow), new CommandsMissed(10_012));
   assert.throws(() => history.before(11), CommandsMissed);
   assert.equal(history.get(history.before(12))!.slot, 12);
-  for (let slot = 10_012; slot < 10_112; slot += 1) history.executed(slot, payload, "x".repeat(1 << 20));
+  for (let slot = 10_012; slot < 10_112; slot += 1) history.executed(slot, 0, payload, "x".repeat(1 << 20));
   assert.throws(() => history.before(10_090), CommandsMissed);
   assert.equal(history.get(history.before(10_097))!.slot, 10_097);
 });

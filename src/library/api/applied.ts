@@ -66,8 +66,6 @@ export class History<Result> implements ExecutionListener<Result> {
   /** All commands from this slot on are here. Null: the replica has not opened its state yet. */
   #completeFrom: number | null = null;
   #lastSlot = 0;
-  /** Of the next command in `#lastSlot`. */
-  #nextIndex = 0;
 
   get isOpen(): boolean {
     return this.#completeFrom !== null;
@@ -97,13 +95,11 @@ export class History<Result> implements ExecutionListener<Result> {
     return new CommandsMissed(this.#lastSlot + 1);
   }
 
-  executed(slot: number, payload: Uint8Array, result: Result): void {
-    if (slot !== this.#lastSlot) this.#nextIndex = 0;
+  executed(slot: number, index: number, payload: Uint8Array, result: Result): void {
     this.#lastSlot = slot;
     const bytes = payload.length + sizeOf(result);
-    this.#kept.set(this.#next, { slot, index: this.#nextIndex, payload, result, bytes });
+    this.#kept.set(this.#next, { slot, index, payload, result, bytes });
     this.#next += 1;
-    this.#nextIndex += 1;
     this.#bytes += bytes;
     for (const [number, oldest] of this.#kept) {
       if (this.#kept.size <= MOST_COMMANDS && this.#bytes <= MOST_BYTES) break;

@@ -735,7 +735,7 @@ export class Replica<C, R, Q, A> {
   #listenToExecution(): void {
     if (this.#execution === null || this.#executionListener === null) return;
     this.#execution.listener = this.#executionListener;
-    this.#executionListener.replaced(this.#execution.appliedUpTo);
+    this.#executionListener.replaced(this.#execution.begunUpTo);
   }
 
   /** The command that `ExecutionListener` got the bytes of; null if the library proposed it, and not a caller. */

@@ -166,11 +166,12 @@ export class Proposer {
   takeBatch(
     self: ReplicaId,
     sizes: CoreSizes,
+    slotLimit = Number.POSITIVE_INFINITY,
   ): { readonly value: Value; readonly callers: readonly Caller[] } {
     const commands: Command[] = [];
     const callers: Caller[] = [];
     let bytes = 0;
-    while (this.isWaiting && commands.length < sizes.valueCommands) {
+    while (this.isWaiting && commands.length < Math.min(sizes.valueCommands, slotLimit)) {
       const { command, via } = this.waiting[this.waitingFrom]!;
       const size = commandSize(command);
       if (commands.length > 0 && bytes + size > sizes.valueBytes) break;

@@ -85,7 +85,7 @@ function proposeNew(p: PaxosState, proposals: Proposal[], now: number, out: Outb
       proposals.push(propose(p, slot, membershipValue, NO_CALLERS, now, out));
     } else if (proposer.isWaiting) {
       // The commands that wait in the queue share one slot.
-      const { value, callers } = proposer.takeBatch(p.self, p.sizes);
+      const { value, callers } = proposer.takeBatch(p.self, p.sizes, p.flowControl.slotLimit);
       proposals.push(propose(p, slot, value, callers, now, out));
     } else {
       return;

@@ -75,6 +75,8 @@ export type Event =
   | { readonly kind: "room"; readonly isFull: boolean }
   /** This replica's health has changed, as far as the program can tell. Until the first such event, it is sound. */
   | { readonly kind: "health"; readonly health: OwnHealth }
+  /** Commands are slow to execute: as a leader, this replica puts at most so many into one slot. At least 1. */
+  | { readonly kind: "slotLimit"; readonly commands: number }
   /** This process was suspended for `ms` milliseconds: the event loop woke up that much after its deadline. */
   | { readonly kind: "stalled"; readonly ms: number }
   /** The time of day has advanced more than `now`, so the machine may have slept while that clock stood still (R7). */

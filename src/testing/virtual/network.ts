@@ -310,7 +310,7 @@ export class SimNetwork {
     const left = this.#stations.get(a);
     const right = this.#stations.get(b);
     if (left === undefined || right === undefined || this.isLinked(a, b)) return;
-    if (!this.#isOpen(a, b) || left.life.isPaused || right.life.isPaused || !areAcquainted(left, right)) {
+    if (!this.#isOpen(a, b) || left.life.mustWait || right.life.mustWait || !areAcquainted(left, right)) {
       this.#queue.after(this.#between(RECONNECT_MS), () => this.#connect(a, b));
       return;
     }
@@ -471,7 +471,7 @@ export class SimNetwork {
       this.#queue.after(RETRANSMIT_MS, () => this.#arrived(delivery));
     const target = this.#stations.get(to);
     if (!link.isUp || target === undefined || wire.blocked) return;
-    if (target.life.isPaused) target.life.run(() => this.#deliver(target, from, to, message));
+    if (target.life.mustWait) target.life.run(() => this.#deliver(target, from, to, message));
     else if (target.life.enters()) this.#deliver(target, from, to, message);
   }
 

@@ -100,6 +100,11 @@ export class ProcessLife implements Clock, TaskOwner {
     return this.#queue.after(ms, task, this);
   }
 
+  /** Whether whatever happens to the process now has to wait until it can run code. */
+  get mustWait(): boolean {
+    return this.isPaused;
+  }
+
   admits(task: Task): boolean {
     if (!this.isAlive) return false;
     if (this.isPaused) {

@@ -44,6 +44,7 @@ const TRIALS = {
   thinLinks: sickWith("a minority's links stay thin"),
   wrongClocks: sickWith("a minority's clocks stay wrong"),
   starvedMinority: { ...sickWith("a minority stays short of CPU"), discovers: true },
+  slowMinority: sickWith("a minority's commands stay slow"),
 } satisfies Scenarios;
 
 const LOST_MAJORITY: Scenario = {

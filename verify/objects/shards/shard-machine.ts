@@ -207,7 +207,8 @@ export class ShardMachine extends NodeMachine {
       }, wait);
   }
 
-  #storage({ life }: Process): Platform["storage"] {
+  #storage(process: Process): Platform["storage"] {
+    const { life } = process;
     const cluster = this.#cluster;
     const { site, time } = cluster;
     return (options) => async (prepare) => {
@@ -243,6 +244,7 @@ export class ShardMachine extends NodeMachine {
       const isOpen = part !== null && (await restoreInto(disk, part, { ...options, site, open }));
       await prepare(disk);
       if (!isOpen) await open();
+      process.pace(machine as SomeMachine);
       return { disk, machine: machine as never, release: async () => database.end() };
     };
   }

@@ -4,12 +4,13 @@ import type { Fault } from "./fault.js";
 import { LEASE_FAULTS } from "./lease-faults.js";
 import { MEMBER_CHANGES } from "./member-changes.js";
 import { NETWORK_FAULTS } from "./network-faults.js";
-import { PROCESS_FAULTS } from "./process-faults.js";
+import { PROCESS_FAULTS, SLOW_COMMANDS } from "./process-faults.js";
 import { ROT_FAULTS } from "./rot-faults.js";
 
 export const ALL_FAULTS: readonly Fault[] = [
   ...NETWORK_FAULTS,
   ...PROCESS_FAULTS,
+  SLOW_COMMANDS,
   ...DISK_FAULTS,
   ...DAMAGE_FAULTS,
   ...ROT_FAULTS,

@@ -1,4 +1,5 @@
-// Process faults: kills, power failures, crashes at critical points of a disk write, pauses, and clocks that drift.
+// Process faults: kills, power failures, crashes at critical points of a disk write, pauses, slow commands, and
+// clocks that drift.
 
 import type { Host } from "../world/host.js";
 import { type Fault, restartLater, type Scene, someHost, victim } from "./fault.js";
@@ -28,6 +29,24 @@ function atSeam(
 const INSTALLED_MS = 2;
 /** Maximum number of revisions that a compaction keeps. */
 const MOST_KEPT = 20;
+
+/** From just over a slice of the executor to so long that the commands of few clients queue up, and share slots. */
+const COMMAND_MS = [6, 40, 120];
+
+export const SLOW_COMMANDS: Fault = {
+  name: "slow commands",
+  begin: (scene) => {
+    const one = scene.random.chance(0.5) ? victim(scene) : null;
+    const commandMs = scene.random.pick(COMMAND_MS);
+    for (const host of one === null ? scene.world.hosts.values() : [one]) {
+      host.commandMs = commandMs;
+      scene.later(scene.duration, () => {
+        host.commandMs = 0;
+      });
+    }
+    return true;
+  },
+};
 
 export const PROCESS_FAULTS: readonly Fault[] = [
   {

@@ -17,10 +17,16 @@ const OF_TURNS = 1000;
 /** Tasks in virtual time: messages in flight, timers of running processes, faults that are due to end. */
 const OF_TASKS = 5000;
 
-const BOUNDS: readonly (readonly [string, number, (state: PaxosState) => number])[] = [
+type Bound = readonly [what: string, most: number, size: (state: PaxosState) => number];
+
+const OF_COMMANDS: readonly Bound[] = [
   ["commands that are not known chosen", OF_CLIENTS, ({ forwarding }) => forwarding.pending.size],
   ["commands to be handed over", OF_CLIENTS, ({ forwarding }) => forwarding.unsent.length],
   ["commands that wait at the leader", OF_CLIENTS, ({ proposer }) => proposer.waiting.length],
+];
+
+const BOUNDS: readonly Bound[] = [
+  ...OF_COMMANDS,
   ["slots in flight", DEFAULT_ALPHA, ({ proposer }) => proposer.inFlight.size],
   ["commands to be told chosen", OF_SLOTS, ({ forwarding }) => forwarding.toNotify.length],
   ["votes", OF_SLOTS, ({ acceptor }) => acceptor.votes.size],
@@ -33,9 +39,12 @@ const BOUNDS: readonly (readonly [string, number, (state: PaxosState) => number]
   ["turns that are not synced", OF_TURNS, ({ durability }) => durability.unsynced.length],
 ];
 
-export function bounds(id: ReplicaId, state: PaxosState): void {
-  for (const [what, most, size] of BOUNDS) {
-    if (size(state) > most) throw new InvariantBroken(`bounds: ${id} has ${size(state)} ${what}`);
+/** `rushedCommands`: as in `WorldOptions`. */
+export function bounds(id: ReplicaId, state: PaxosState, rushedCommands = 0): void {
+  for (const bound of BOUNDS) {
+    const [what, most, size] = bound;
+    const extra = OF_COMMANDS.includes(bound) ? rushedCommands : 0;
+    if (size(state) > most + extra) throw new InvariantBroken(`bounds: ${id} has ${size(state)} ${what}`);
   }
 }
 

@@ -232,6 +232,7 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
   readonly #id: number;
   readonly #executions: Executions;
   readonly #onUse: () => void;
+  readonly #onCommand: (at: number) => void;
   readonly #onRestored: () => void;
   readonly #wrongly: (slot: Slot) => number;
   #slot: Slot;
@@ -242,20 +243,26 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
   /**
    * `onUse` is called when a command is applied or a query answered, `onRestored` when a snapshot has replaced the
    * state. `wrongly`: how many extra commands to execute before the first command of a slot (`state-rot.ts`).
-   * `isVolatile`: hides that the machine is durable.
+   * `onCommand` gets the position of each command in its slot. `isVolatile`: hides that the machine is durable.
    */
   constructor(
     machine: KvMachine,
     id: number,
     executions: Executions,
     isVolatile: boolean,
-    hooks: { readonly onUse: () => void; readonly onRestored: () => void; wrongly(slot: Slot): number },
+    hooks: {
+      readonly onUse: () => void;
+      readonly onCommand: (at: number) => void;
+      readonly onRestored: () => void;
+      wrongly(slot: Slot): number;
+    },
   ) {
     if (!isVolatile) this.durable = machine.durable;
     this.#machine = machine;
     this.#id = id;
     this.#executions = executions;
     this.#onUse = hooks.onUse;
+    this.#onCommand = hooks.onCommand;
     this.#onRestored = hooks.onRestored;
     this.#wrongly = hooks.wrongly;
     this.#slot = 0;
@@ -281,6 +288,7 @@ export class WatchedMachine implements StateMachine<KvCommand, KvResult, KvQuery
     const payload = this.#payload;
     this.#onUse();
     this.#at = slot === this.#slot ? this.#at + 1 : 0;
+    this.#onCommand(this.#at);
     if (this.#at === 0) for (let i = this.#wrongly(slot); i > 0; i -= 1) this.#machine.apply(NEVER_ASKED);
     const { leases } = this.#machine;
     const due = command.kind === "leaseExpiry" ? command.leases.filter((one) => leases.has(one)) : [];

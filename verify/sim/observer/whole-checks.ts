@@ -32,6 +32,7 @@ export interface WholeWorld {
   readonly executions: Executions;
   readonly hosts: ReadonlyMap<ReplicaId, RunningReplica>;
   readonly queue: { readonly size: number };
+  readonly options?: { readonly rushedCommands?: number };
 }
 
 export class WholeChecks {
@@ -95,7 +96,7 @@ export class WholeChecks {
       if (core === null || replica === null) continue;
       promiseHeld(ghost, id, core);
       orderOfMarks(ghost, id, core, replica.status());
-      if (!isDivided) bounds(id, core.paxos.state);
+      if (!isDivided) bounds(id, core.paxos.state, this.#world.options?.rushedCommands);
     }
   }
 

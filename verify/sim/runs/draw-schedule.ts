@@ -8,6 +8,7 @@ import { ALL_FAULTS } from "../faults/all-faults.js";
 import { DAMAGE_FAULTS } from "../faults/disk-faults.js";
 import { LEASE_FAULTS, QUORUM_CHANGE } from "../faults/lease-faults.js";
 import { MEMBER_CHANGES } from "../faults/member-changes.js";
+import { SLOW_COMMANDS } from "../faults/process-faults.js";
 import { ROT_FAULTS } from "../faults/rot-faults.js";
 import { Requests } from "../world/requests.js";
 import type { FaultLine, OperationLine, Schedule } from "./schedule.js";
@@ -41,6 +42,9 @@ const ROT_MS = 4000;
 /** Share of the other seeds in which the voters change, and the minimum mean time between two changes. */
 const CHANGES = 0.3;
 const CHANGE_MS = 1500;
+/** Share of the seeds in which commands are slow now and then, and the longest time for which they stay slow. */
+const SLOW = 0.2;
+const SLOW_MS = 8000;
 /** Share of the seeds in which the cluster has a witness, and how many members it then has at first. */
 const WITNESSES = 0.2;
 const WITH_WITNESS = [3, 5] as const;
@@ -80,7 +84,8 @@ export function drawSchedule(seed: number, length = LENGTH_MS, until = Number.PO
   const rot = drawRot(seed, end + goesOn);
   // To tell which state is right, all must be voters.
   const changes = rot.length > 0 ? [] : drawChanges(seed, end + goesOn);
-  const faults = [...struck, ...rot, ...changes].sort((a, b) => a.at - b.at);
+  const slow = drawSlowCommands(seed, end + goesOn);
+  const faults = [...struck, ...rot, ...changes, ...slow].sort((a, b) => a.at - b.at);
   const healing = random.below(SEEDS);
   const others = { holders: HOLDERS, watching: WATCHING, repeating: REPEATING, sizes: drawSizesSeed(seed) };
   const scenario = currentScenario();
@@ -136,7 +141,7 @@ export function isDefaultProfile({ operations, end }: Schedule): boolean {
 }
 
 function drawFaults(random: Dice, end: number, mayDamage: boolean): FaultLine[] {
-  const apart = [...ROT_FAULTS, ...MEMBER_CHANGES, ...DAMAGE_FAULTS];
+  const apart = [...ROT_FAULTS, ...MEMBER_CHANGES, ...DAMAGE_FAULTS, SLOW_COMMANDS];
   const others = ALL_FAULTS.filter((fault) => !apart.includes(fault)).map(({ name }) => name);
   const damages = DAMAGE_FAULTS.map(({ name }) => name);
   const kinds = [
@@ -184,6 +189,18 @@ function drawChanges(seed: number, end: number): FaultLine[] {
     for (const { name } of MEMBER_CHANGES)
       lines.push({ at, fault: name, duration: 0, seed: random.below(SEEDS) });
   }
+}
+
+/** Like `drawRot`. Slow commands last long, so that other faults meet slots that are only partly executed. */
+function drawSlowCommands(seed: number, end: number): FaultLine[] {
+  const random = streamOf(seed, "slow commands");
+  const lines: FaultLine[] = [];
+  if (!random.decide("hasSlowExecution", SLOW)) return lines;
+  for (let at = BEGIN_MS; at <= end; at += SLOW_MS) {
+    const duration = SLOW_MS - 1 - random.below(SLOW_MS / 2);
+    lines.push({ at, fault: SLOW_COMMANDS.name, duration, seed: random.below(SEEDS) });
+  }
+  return lines;
 }
 
 /** Like `drawRot`. Returns 0 if there is none. */

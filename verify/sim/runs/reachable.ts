@@ -54,6 +54,8 @@ const EVENTS = [
   "a member is removed",
   "a member is replaced",
   "a member moves",
+  "a rush of short commands",
+  "a slot pauses between two commands",
   "a slow watch goes on",
   "a watch ends at a compaction",
   "a witness is replaced",

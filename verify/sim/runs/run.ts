@@ -20,6 +20,7 @@ import { formInVain } from "../trials/lost-forming.js";
 import { restoreMajorities } from "../trials/majorities.js";
 import { probe } from "../trials/probes.js";
 import { demandProgress, isLeftAlone } from "../trials/progress.js";
+import { rushCommands } from "../trials/rush-of-commands.js";
 import { settleStates } from "../trials/settle-states.js";
 import { outlastSickness } from "../trials/sick-member.js";
 import { Client } from "../world/client.js";
@@ -159,6 +160,7 @@ class Run {
   async form(): Promise<void> {
     await formInVain(this.world);
     if (this.world.violation === null) await keepBusy(this.world);
+    if (this.world.violation === null) await rushCommands(this.world);
     if (this.world.violation === null) await outlastSickness(this.world);
     if (this.world.violation === null) await outlastAilingMember(this.world);
     if (this.world.violation !== null) return;

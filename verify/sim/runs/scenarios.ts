@@ -25,6 +25,7 @@ const PROBES: Scenario = {
 export const SCENARIOS: Scenarios = {
   "tiny-sizes": { hasTinySizes: true },
   "slow-follower": { hasBusyCluster: true, bottleneck: ["one link", "one disk"] },
+  "slow-commands": { hasRush: true, hasSlowExecution: true },
   "lost-forming": { formsInVain: true },
   "flipped-bits": { ...DAMAGE, damage: "damage", damagedFile: "log", isUnreadable: false, flipsBits: true },
   "unreadable-log": { ...DAMAGE, damage: "damage", damagedFile: "log", isUnreadable: true },

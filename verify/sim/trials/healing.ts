@@ -90,6 +90,7 @@ export function heal(world: World, random: Dice, { core, outside, slowDisk }: He
     if (core.includes(host.id) || host.starts === 0) {
       host.disk.heal();
       host.free();
+      host.commandMs = 0;
     }
     if (!core.includes(host.id)) {
       if (outside === "dead") host.kill();

@@ -21,7 +21,7 @@ import type { Watches } from "../../../src/server/kv/watch/watches.js";
 import type { EventQueue } from "../../../src/testing/virtual/event-queue.js";
 import { VirtualHost } from "../../../src/testing/virtual/host.js";
 import type { SimNetwork } from "../../../src/testing/virtual/network.js";
-import { ProcessLife } from "../../../src/testing/virtual/process-life.js";
+import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import { drawReplicaSizes, drawStoreSizes } from "../../sizes.js";
 import { CoreWatch } from "../observer/core-watch.js";
 import { type Ghost, type GhostReplica, InvariantBroken } from "../observer/ghost.js";
@@ -32,6 +32,7 @@ import type { StoredStates } from "../observer/stored-states.js";
 import { type Executions, WatchedMachine } from "../observer/watched-machine.js";
 import { SimDisk } from "./disk.js";
 import type { InstalledRelease } from "./installed-release.js";
+import { WorkingLife } from "./working-life.js";
 
 /** Small checkpoints of the key index, so that a run has several, each in several parts. */
 const CHECKPOINTS = {
@@ -114,6 +115,8 @@ export class Host {
    */
   isLost: boolean;
   isDownAfterIoError = false;
+  /** How long each command takes, during which the process does nothing else. It outlasts a restart. */
+  commandMs = 0;
 
   constructor(id: ReplicaId, options: HostOptions) {
     this.id = id;
@@ -204,7 +207,7 @@ export class Host {
     const { release } = this.#options;
     release.change();
     this.#options.tell(this.id, `* starts with protocol version ${release.knownVersion}`);
-    const life = new ProcessLife(
+    const life = new WorkingLife(
       queue,
       new Random(random.below(2 ** 32)),
       this.clockRate,
@@ -237,6 +240,11 @@ export class Host {
             life.mayAnswer();
             // A tiny queue is refilled from the log after almost every command, which begins with a promise.
             if (sizes !== null) queue.isStirred = true;
+          },
+          onCommand: (at) => {
+            if (this.commandMs === 0) return;
+            if (at > 0 && !life.isBusy) this.#options.reached("a slot pauses between two commands");
+            life.work(this.commandMs);
           },
           onRestored: () => this.onRestored(),
           wrongly: (slot) => rot.timesOf(this.id, slot),

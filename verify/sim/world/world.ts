@@ -43,6 +43,8 @@ export interface WorldOptions {
   readonly tailBytes?: number;
   /** Whether replicas start with older releases; chosen by the seed if not given. */
   readonly isUpgraded?: boolean;
+  /** So many commands may be open beside those of the usual clients. Default: 0. */
+  readonly rushedCommands?: number;
   /** Whether old messages may be replayed; true by default. */
   readonly keepsPast?: boolean;
   /** Receives the lines of the trace: time, replica, what happened. */

@@ -29,7 +29,7 @@ interface PinContext {
 export interface Pin {
   readonly id: number;
   readonly view: View;
-  readonly appliedUpTo: number;
+  readonly revision: number;
   users: number;
 }
 
@@ -49,8 +49,8 @@ export class ReadPins {
   reuse(): Pin | null {
     const pin = this.#latest;
     const { shared, clock } = this.#context.replica;
-    const { appliedUpTo, needsFence, isOpen, snapshot, freshUntil } = shared.read();
-    if (pin?.appliedUpTo !== appliedUpTo || needsFence || !isOpen) return null;
+    const { revision, needsFence, isOpen, snapshot, freshUntil } = shared.read();
+    if (pin?.revision !== revision || needsFence || !isOpen) return null;
     const now = clock.now();
     if (this.#freshVersion(now) === 0 && (snapshot === null || now >= freshUntil)) return null;
     pin.users += 1;
@@ -67,11 +67,11 @@ export class ReadPins {
     this.drop();
     try {
       const granted = yield* ask(replica, "pin", id, { timeoutMs, freshVersion, needsLatestTime });
-      const { snapshot, appliedUpTo } = granted;
+      const { snapshot, revision } = granted;
       context.noteGrant(granted);
       this.noteUse();
       if (granted.hasCaughtUp) this.#noteCatchUp(snapshot.version);
-      this.#latest = { id, view: snapshotView(host.blocks, snapshot), appliedUpTo, users: 2 };
+      this.#latest = { id, view: snapshotView(host.blocks, snapshot), revision, users: 2 };
       this.#dropTimer = clock.at(clock.now() + KEPT_MS, () => this.drop());
       return this.#latest;
     } catch (error) {

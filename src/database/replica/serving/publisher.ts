@@ -36,6 +36,7 @@ export class Publisher {
       isOpen,
       leadingBallot,
       appliedUpTo: replica.appliedUpTo,
+      revision: replica.revision,
       busyCalls: context.busyCalls,
       needsFence: context.needsFence,
       snapshot,

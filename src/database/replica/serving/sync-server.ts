@@ -61,7 +61,7 @@ export class SyncServer {
     this.#pins.set(id, snapshot);
     return {
       ...this.#grantOf(snapshot, needsLatestTime),
-      appliedUpTo: replica.appliedUpTo,
+      revision: replica.revision,
       hasCaughtUp: !isFresh,
     };
   }

@@ -13,7 +13,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 export interface StandstillPorts {
   readonly executor: Pick<
     Executor<never, unknown, never, unknown>,
-    "appliedUpTo" | "chosenUpTo" | "isDigesting" | "isInSlot" | "isPaused"
+    "appliedUpTo" | "chosenUpTo" | "isDigesting" | "isInCommand" | "isInSlot" | "isPaused"
   >;
   readonly events: Pick<EngineEvents, "onFault" | "onWell">;
   now(): number;
@@ -63,7 +63,8 @@ export class Standstill {
 
   get #cause(): string {
     const { executor, isCopying } = this.#ports;
-    if (executor.isInSlot) return "a command has not ended";
+    if (executor.isInCommand) return "a command has not ended";
+    if (executor.isInSlot) return "the next slot has many slow commands, and they have not all ended";
     if (executor.isDigesting) return "the state machine is still computing the digest of its state";
     if (isCopying()) return "the state machine is still writing a snapshot";
     return executor.isPaused

@@ -40,6 +40,9 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
   const tails: number[] = [];
   const executor = {
     appliedUpTo: 10,
+    get begunUpTo(): number {
+      return executor.appliedUpTo;
+    },
     afterSlot: (task: () => void) => task(),
     isReplacing: false,
     isFenced: false,

@@ -204,7 +204,8 @@ export class StateTransfer<C, R, Q, A> {
   async snapshot(): Promise<StateSnapshot> {
     const { held, executor } = this.#opened;
     if (held.witness !== undefined) held.machine.snapshot();
-    const wanted = executor.appliedUpTo;
+    // Watches and reads may have shown commands of a slot that has not ended, and a product may have acknowledged them.
+    const wanted = executor.begunUpTo;
     if (wanted === 0)
       throw new Unavailable("there is no state to save yet, because no command has been executed");
     if (held.isSnapshotted || held.durable.snapshotsLastCommit === true) await this.#save(wanted);

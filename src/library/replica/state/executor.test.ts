@@ -237,8 +237,7 @@ test("damage of the own state is no refusal: the replica stops before it differs
 });
 
 test("a slice ends after its time, at the end of a slot", () => {
-  let time = 0;
-  const { executor, entry } = fixture([], () => (time += 2));
+  const { executor, entry } = timed(2);
   executor.enqueue([entry(1, ["a", 1], ["b", 2]), entry(2, ["c", 3]), entry(3, ["d", 4])]);
   executor.run();
   assert.equal(executor.appliedUpTo, 2);
@@ -280,7 +279,8 @@ test("a listener gets every executed command, own or not, and is told when a sna
   const { executor, entry } = fixture();
   const heard: string[] = [];
   executor.listener = {
-    executed: (slot, payload, result) => heard.push(`${slot} ${new TextDecoder().decode(payload)} ${result}`),
+    executed: (slot, index, payload, result) =>
+      heard.push(`${slot}.${index} ${new TextDecoder().decode(payload)} ${result}`),
     replaced: (slot) => heard.push(`replaced ${slot}`),
   };
   executor.enqueue([entry(1, ["a", 1], ["b", 1, 3], ["a", 1]), entry(2, ["poison", 2])]);
@@ -288,7 +288,7 @@ test("a listener gets every executed command, own or not, and is told when a sna
   const before = executor.revision;
   executor.jump(5, { sessions: new Sessions(), noted: null });
   assert.ok(executor.revision > before);
-  assert.deepEqual(heard, ["1 a A", "1 b B", "replaced 5"]);
+  assert.deepEqual(heard, ["1.0 a A", "1.1 b B", "replaced 5"]);
 });
 
 test("a digest is noted after each slot that the interval divides, and told once; a fenced state stands still", () => {
@@ -339,11 +339,11 @@ test("a run ends when a command pauses, and again with the end of that slot, wha
   executor.enqueue([entry(3, ["d", 5])]);
   executor.isReplacing = true;
   executor.run();
-  assert.ok(outcomes.get(2) instanceof CommandRefused);
-  assert.deepEqual([seen, executor.canRun], [[], true]);
+  assert.deepEqual([seen, executor.canRun, outcomes.size], [[], true, 0]);
   executor.isReplacing = false;
   executor.run();
   assert.deepEqual([applied, seen, outcomes.get(3), executor.isInSlot], [["1:a", "1:b"], [1], "B", false]);
+  assert.ok(outcomes.get(2) instanceof CommandRefused);
   executor.run();
   assert.deepEqual([applied.slice(2), executor.executed], [["2:c", "3:d"], 5]);
 });
@@ -364,4 +364,64 @@ test("a newer protocol version stops a member as too old, unless it was removed"
   const rosterOf = (id: number) => ({ roster: { version: 5, nextId: 3, members: [{ id }] } }) as never;
   assert.throws(() => executor.checkVersion(rosterOf(1)), /too old/);
   assert.throws(() => executor.checkVersion(rosterOf(2)), /it was removed/);
+});
+
+/** Each command takes `time.commandMs`. */
+function timed(commandMs: number) {
+  const time = { now: 0, commandMs };
+  const made = fixture([], () => time.now);
+  const { apply } = made.machine;
+  made.machine.apply = (text, slot) => {
+    time.now += time.commandMs;
+    return apply(text, slot);
+  };
+  return { ...made, time };
+}
+
+test("a slow slot pauses between its commands, and nobody gets a reply before its end", () => {
+  const { executor, applied, outcomes, entry } = timed(3);
+  executor.enqueue([entry(1, ["a", 1], ["poison", 2], ["b", 3], ["c", 4], ["d", 5]), entry(2, ["e", 6])]);
+  executor.run();
+  assert.deepEqual([applied, executor.appliedUpTo, executor.begunUpTo], [["1:a"], 0, 1]);
+  executor.run();
+  assert.deepEqual([applied.length, outcomes.size], [3, 0]);
+  executor.run();
+  assert.deepEqual([executor.appliedUpTo, executor.begunUpTo], [1, 1]);
+  assert.deepEqual([...outcomes.keys()], [1, 2, 3, 4, 5]);
+  assert.ok(outcomes.get(2) instanceof CommandRefused);
+});
+
+test("a fast slot does not pause, however little is left of the run", () => {
+  const { executor, entry } = timed(1);
+  executor.enqueue(
+    [1, 2, 3].map((slot) => entry(slot, ...[1, 2, 3, 4].map((i): [string, number] => ["a", 4 * slot + i]))),
+  );
+  executor.run();
+  assert.deepEqual([executor.appliedUpTo, executor.isInSlot], [2, false]);
+});
+
+test("a listener that comes within a slot gets the rest of its commands, with their positions", () => {
+  const { executor, entry } = timed(5);
+  executor.enqueue([entry(1, ["a", 1], ["poison", 2], ["b", 3])]);
+  executor.run();
+  const heard: number[][] = [];
+  executor.listener = { executed: (slot, index) => heard.push([slot, index]), replaced: () => {} };
+  while (executor.canRun) executor.run();
+  assert.deepEqual(heard, [[1, 1]]);
+});
+
+test("the core is told to keep slots short while commands are slow, and only so long", () => {
+  const { executor, entry, time } = timed(10);
+  let number = 0;
+  const limitsAfter = (commands: number): number[] => {
+    const numbered = Array.from({ length: commands }, (): [string, number] => ["a", ++number]);
+    executor.enqueue([entry(executor.chosenUpTo + 1, ...numbered)]);
+    while (executor.canRun) executor.run();
+    return executor.take().flatMap((told) => (told.kind === "slotLimit" ? told.commands : []));
+  };
+  assert.deepEqual([limitsAfter(3), limitsAfter(9), limitsAfter(12)], [[], [5], []]);
+  time.commandMs = 1000;
+  assert.deepEqual(limitsAfter(1), [1]);
+  time.commandMs = 0;
+  assert.deepEqual([limitsAfter(64), limitsAfter(4096), limitsAfter(4096)], [[64], [4096], []]);
 });

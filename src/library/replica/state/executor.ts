@@ -1,7 +1,7 @@
 // Executes chosen commands in slot order, each once (L3, X1), for a few milliseconds at a time so that heartbeats are
 // not delayed. If the machine throws, the command is rejected, as on every other replica (trap F32). Only
 // `StateCorrupt` and `MachineMismatch` stop the replica, because the others do not have the same problem.
-// A machine with `applyInSteps` may pause within a slot. Rule: whoever saves or replaces the state waits for its end.
+// A slow slot pauses, between its commands or their steps. Rule: replies, saves and installs wait for its end.
 
 import { assert } from "../../../base/assert.js";
 import { empty } from "../../../base/empty.js";
@@ -25,8 +25,9 @@ import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
 import { Digesting } from "./digesting.js";
 import { History } from "./history.js";
 import { encodeMeta, membershipsWith, type NotedDigest, periodsOf, type StateMeta } from "./meta.js";
+import { SlotLimit } from "./slot-limit.js";
 
-/** How long `run` may take; it finishes the slot, unless the machine pauses. */
+/** After this time, `run` begins no further slot. A slot has as much time of its own, so a fast one never pauses. */
 const SLICE_MS = 5;
 /** Digests kept until the core takes them, as while the log is replayed. */
 const UNTOLD = 16;
@@ -38,17 +39,27 @@ export interface Replies<Result> {
   reject(number: number, error: Error): void;
 }
 
+/** The outcome of a command that was proposed on this replica. */
+type Reply<Result> =
+  | { readonly kind: "result"; readonly number: number; readonly result: Result }
+  | { readonly kind: "refusal"; readonly number: number; readonly error: Error };
+
 /** Gets everything that the machine here executes, whoever proposed it. */
 export interface ExecutionListener<Result> {
-  /** Commands that the machine refused are left out. `payload` and `result` belong to the listener. */
-  executed(slot: Slot, payload: Uint8Array, result: Result): void;
-  /** The state here is the one after `slot`: first of all, and whenever a snapshot has replaced it. */
+  /**
+   * Commands that the machine refused are left out, and `index` counts the others of the slot. `payload` and `result`
+   * belong to the listener.
+   */
+  executed(slot: Slot, index: number, payload: Uint8Array, result: Result): void;
+  /** The listener gets all commands after `slot`. Called first of all, and when a snapshot has replaced the state. */
   replaced(slot: Slot): void;
 }
 
 /** What can be learned about the execution of commands here. */
 export interface Execution<Result> {
   readonly appliedUpTo: Slot;
+  /** The last slot of which the state may show a command: the one after `appliedUpTo` while that slot pauses. */
+  readonly begunUpTo: Slot;
   /** Grows whenever the machine's state may have changed. */
   readonly revision: number;
   listener: ExecutionListener<Result> | null;
@@ -107,11 +118,18 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** That digest was begun in a pause, and is given up if the pause ends. */
   #isOfPause = false;
   /** The rest of the slot after `appliedUpTo`, if that has been begun. */
-  #slotSteps: Iterator<unknown, void> | null = null;
+  #slotSteps: Iterator<unknown, void, number> | null = null;
   /** The rest of the command in which that slot has paused. */
   #commandSteps: Iterator<unknown, R> | null = null;
+  /** How many commands of that slot have had a result. */
+  #results = 0;
+  /** The replies of that slot. They are held, because a caller may rely on `appliedUpTo` to cover its command. */
+  readonly #held: Reply<R>[] = [];
   /** Called when that slot ends. */
   #afterSlot: (() => void)[] = [];
+  readonly #slotLimit: SlotLimit;
+  /** The limit that the core knows. */
+  #toldLimit: number;
   #isStopped = false;
   sessions: Sessions;
   /** Part of the state, like `sessions`. Null before the cluster is formed. */
@@ -138,6 +156,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   constructor(options: ExecutorOptions<C, R, Q, A>) {
     this.#options = options;
     this.#sizes = options.sizes ?? REPLICA_SIZES;
+    this.#slotLimit = new SlotLimit(this.#sizes.valueCommands);
+    this.#toldLimit = this.#slotLimit.commands;
     const { machine, digestInterval: interval, now } = options;
     this.#digesting = new Digesting({ machine, interval, now, version: () => versionInForce(this.roster) });
     this.sessions = options.sessions;
@@ -164,6 +184,15 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Whether a part of the slot after `appliedUpTo` has been executed, so that the state belongs to no slot. */
   get isInSlot(): boolean {
     return this.#slotSteps !== null;
+  }
+
+  /** Whether that slot has paused within a command, and not between two. */
+  get isInCommand(): boolean {
+    return this.#commandSteps !== null;
+  }
+
+  get begunUpTo(): Slot {
+    return this.appliedUpTo + Number(this.isInSlot);
   }
 
   /** Calls `task` as soon as `isInSlot` is false, or the replica has stopped. */
@@ -236,20 +265,22 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   /** Executes what it can in a few milliseconds. */
   run(): void {
-    const until = this.#options.now() + SLICE_MS;
+    let now = this.#options.now();
+    const until = now + SLICE_MS;
     while (this.canRun) {
       if (this.#slotSteps !== null) {
         // The run ends with the slot. Otherwise a busy replica would always be within one, and never save its state.
-        if (this.#slotSteps.next().done === true) this.#endWaiting();
+        if (this.#slotSteps.next(now).done === true) this.#endWaiting();
         break;
       }
       if (this.#isOfPause && this.#next < this.#queue.length) this.#abandonDigest();
       if (this.#steps !== null) this.#digest(this.#steps);
       else {
-        this.#slotSteps = this.#apply(this.#queue[this.#next]!);
+        this.#slotSteps = this.#apply(this.#queue[this.#next]!, now);
         if (this.#slotSteps.next().done !== true) break;
       }
-      if (this.#options.now() >= until) break;
+      now = this.#options.now();
+      if (now >= until) break;
     }
     if (this.#next === this.#queue.length) empty(this.#queue);
     else if (this.#next > 4096) this.#queue.splice(0, this.#next);
@@ -332,8 +363,17 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     });
   }
 
-  /** New digests, for the core. Those of a fenced replica must not outvote anyone. */
+  /** What the core has not been told yet. */
   take(): readonly Event[] {
+    const digests = this.#takeDigests();
+    const { commands } = this.#slotLimit;
+    if (commands === this.#toldLimit) return digests;
+    this.#toldLimit = commands;
+    return [...digests, { kind: "slotLimit", commands }];
+  }
+
+  /** The digests of a fenced replica must not outvote anyone. */
+  #takeDigests(): readonly Event[] {
     if (this.#untold.length === 0 || this.isFenced) return NOTHING;
     const events = this.#untold.map(({ slot, digest }) => ({ kind: "digest", slot, digest }) as const);
     this.#untold = [];
@@ -370,15 +410,31 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#queuedBytes += entry.value.length;
   }
 
-  /** The entry stays at the front of the queue until it is done. */
-  *#apply(entry: ChosenEntry): Generator<undefined, void> {
+  /** The entry stays at the front of the queue until it is done. After each pause, `next` must be given the time. */
+  *#apply(entry: ChosenEntry, begunAt: number): Generator<undefined, void, number> {
     assert(entry.slot === this.appliedUpTo + 1, "values are executed in slot order (L3)");
     const commands = commandsOf(entry.value);
     this.history?.add(entry, commands);
+    this.#results = 0;
+    const { now } = this.#options;
+    let sliceAt = begunAt;
+    let stepAt = begunAt;
     for (const command of commands) {
       if (!this.sessions.execute(command)) continue;
+      let commandMs = 0;
+      let mustPause = stepAt >= sliceAt + SLICE_MS;
+      do {
+        if (mustPause) {
+          sliceAt = yield;
+          stepAt = sliceAt;
+        }
+        mustPause = !this.#execute(command, entry.slot);
+        const endedAt = now();
+        commandMs += endedAt - stepAt;
+        stepAt = endedAt;
+      } while (mustPause);
       this.executed += 1;
-      while (!this.#execute(command, entry.slot)) yield;
+      this.#slotLimit.add(commandMs);
     }
     if (this.memberships !== null) {
       this.memberships = membershipsAfter(this.memberships, entry.slot, entry.value);
@@ -395,7 +451,17 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#next += 1;
     this.#queuedBytes -= entry.value.length;
     this.#slotSteps = null;
+    this.#sendReplies();
     if (this.#digesting.isDue(entry.slot)) this.#digest(this.#beginDigest(false));
+  }
+
+  #sendReplies(): void {
+    const { replies } = this.#options;
+    for (const reply of this.#held) {
+      if (reply.kind === "result") replies.resolve(reply.number, reply.result);
+      else replies.reject(reply.number, reply.error);
+    }
+    empty(this.#held);
   }
 
   #digest(steps: Iterator<unknown, NotedDigest | null>): void {
@@ -411,7 +477,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   /** Begins the command, or continues it. Returns whether it is done. */
   #execute(command: Command, slot: Slot): boolean {
-    const { machine, self, incarnation, replies } = this.#options;
+    const { machine, self, incarnation } = this.#options;
+    const { number } = command;
     const isOwn = command.origin === self && command.incarnation === incarnation;
     this.revision += 1;
     const owns = machine.sharesNothing === true;
@@ -434,11 +501,12 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     } catch (thrown) {
       if (thrown instanceof StateCorrupt || thrown instanceof MachineMismatch) throw thrown;
       isPromise(thrown);
-      if (isOwn) replies.reject(command.number, refusalFor(thrown, owns));
+      if (isOwn) this.#held.push({ kind: "refusal", number, error: refusalFor(thrown, owns) });
       return true;
     }
-    if (isOwn) replies.resolve(command.number, owns ? result : copyOf(result));
-    this.listener?.executed(slot, command.payload.slice(), copyOf(result));
+    if (isOwn) this.#held.push({ kind: "result", number, result: owns ? result : copyOf(result) });
+    this.listener?.executed(slot, this.#results, command.payload.slice(), copyOf(result));
+    this.#results += 1;
     return true;
   }
 

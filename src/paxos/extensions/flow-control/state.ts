@@ -7,7 +7,7 @@
 // replica lead (P7).
 import type { Slot } from "../../terms/ballot.js";
 
-/** What the leader has already done about late proposals. It outlasts a ballot, unlike the progress of the voters. */
+/** What outlasts a ballot, unlike the progress of the voters: above all, what was done about late proposals. */
 export class FlowControl {
   /**
    * The value of `chosenUpTo` when this replica last took a new ballot because a proposal was late; -1 if it has not,
@@ -17,6 +17,8 @@ export class FlowControl {
   retriedAtSlot: Slot = -1;
   /** The slot for which this replica last raised the alarm that its own disk is slow; 0 if none. */
   slowDiskSlot: Slot = 0;
+  /** The most commands in one slot, from the last `slotLimit` event. The sizes of the core limit a slot too. */
+  slotLimit = Number.POSITIVE_INFINITY;
 
   copy(): FlowControl {
     return Object.assign(new FlowControl(), this);
