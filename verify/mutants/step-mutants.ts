@@ -45,7 +45,7 @@ export const STEP_MUTANTS: readonly Mutant[] = [
     what: "a caller gets its reply before the slot has ended",
     file: EXECUTOR,
     find: "this.#slotLimit.add(commandMs);",
-    replace: "this.#slotLimit.add(commandMs); this.#sendReplies();",
+    replace: "this.#slotLimit.add(commandMs); this.#sendReplies(stepAt);",
     caughtBy: { search: "cluster", scenario: "slow-commands", check: "repliesAfterSlot" },
   },
   {

@@ -158,10 +158,10 @@ export class Proposals<Result> {
     this.#pendingBytes += pending.payload.length;
   }
 
-  resolve(number: number, result: Result): void {
+  resolve(number: number, result: Result, now = this.#clock.now()): void {
     const pending = this.#places[placeOf(number)];
     if (pending?.number !== number) return;
-    this.#remove(pending);
+    this.#remove(pending, now);
     pending.resolve(result);
   }
 
@@ -247,13 +247,12 @@ export class Proposals<Result> {
     this.#onWork();
   }
 
-  #remove(pending: Pending<Result>): void {
+  #remove(pending: Pending<Result>, now = this.#clock.now()): void {
     if (pending.number === 0) this.#queued.delete(pending);
     else {
       this.#pending.delete(pending);
       this.#places[placeOf(pending.number)] = undefined;
       this.#pendingBytes -= pending.payload.length;
-      const now = this.#clock.now();
       this.#latelyMs = now - pending.handedAt;
       this.times.add(now - (pending.deadline - this.#timeoutMs));
       this.#allowance.arrived(pending.handedAt, pending.ahead, now);

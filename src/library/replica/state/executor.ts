@@ -35,7 +35,8 @@ const NOTHING: readonly Event[] = [];
 
 /** Gets the results of commands that were proposed on this replica. */
 export interface Replies<Result> {
-  resolve(number: number, result: Result): void;
+  /** `now` saves a reading of the clock for each command, which is a noticeable part of what a fast one costs. */
+  resolve(number: number, result: Result, now: number): void;
   reject(number: number, error: Error): void;
 }
 
@@ -451,14 +452,14 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     this.#next += 1;
     this.#queuedBytes -= entry.value.length;
     this.#slotSteps = null;
-    this.#sendReplies();
+    this.#sendReplies(stepAt);
     if (this.#digesting.isDue(entry.slot)) this.#digest(this.#beginDigest(false));
   }
 
-  #sendReplies(): void {
+  #sendReplies(now: number): void {
     const { replies } = this.#options;
     for (const reply of this.#held) {
-      if (reply.kind === "result") replies.resolve(reply.number, reply.result);
+      if (reply.kind === "result") replies.resolve(reply.number, reply.result, now);
       else replies.reject(reply.number, reply.error);
     }
     empty(this.#held);
