@@ -309,6 +309,14 @@ export const OBJECT_MUTANTS: readonly Mutant[] = [
     caughtBy: { search: "objects", scenario: "renamedField", check: "deployFailsNoCall" },
   },
   {
+    name: "O10 bound successor",
+    what: "a leader that runs nothing waits for a successor that has stopped",
+    file: "src/objects/node/deploys/fitting-leader.ts",
+    find: "replica.mayRefuseHandover(successor)",
+    replace: "false",
+    caughtBy: { tests: "src/objects/node/deploys/fitting-leader.test.ts" },
+  },
+  {
     name: "objects migration skipped",
     what: "a migration is accepted after a later one has run",
     file: "src/objects/machine/shapes.ts",

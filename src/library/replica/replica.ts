@@ -691,6 +691,11 @@ export class Replica<C, R, Q, A> {
     return transferLeadership(this, this.#running, to, "urgent");
   }
 
+  /** Whether `handOverTo` would first have to wait for `to`, which is silent or bound to an earlier lease (R5). */
+  mayRefuseHandover(to: ReplicaId): boolean {
+    return this.#running?.mayRefuse(to) === true;
+  }
+
   /** Stops the replica, as if it had found the error itself. */
   fail(error: Error): void {
     this.#crash(error);

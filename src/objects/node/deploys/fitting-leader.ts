@@ -72,6 +72,8 @@ async function makeWay(group: Group): Promise<void> {
     await waitUntil(replica, () => successor !== 0, { at: replica.clock.now() + ASK_MS });
   }
   if (!isStillSo()) return;
+  // A handover would wait for the successor even if that stops meanwhile, and so would all calls. A new search notices.
+  if (successor !== 0 && replica.mayRefuseHandover(successor)) return;
   if (replica.voters.includes(successor)) await replica.handOverTo(successor);
   else if (successor === 0 && objects.fit === "ahead") await putMigrationsInForce(group);
 }
