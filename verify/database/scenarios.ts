@@ -38,6 +38,7 @@ export const SQL_SCENARIOS: Scenarios = {
     programHangs: false,
     lastingFault: "a minority's disks stay full",
   },
+  "failing-opens": { programHangs: false, lastingFault: "a minority's opens fail" },
   "hung-disk": { programHangs: false, lastingFault: "a minority's disks hang" },
   "slow-disk": { programHangs: false, lastingFault: "a minority's disks stay a hundred times slower" },
   "starved-replica": {

@@ -88,7 +88,7 @@ export async function serveBesideSickMinority<Kind extends Machine>(
   };
   const cureAll = async (): Promise<void> => {
     await end();
-    for (const machine of sick) endAilment(machine);
+    for (const machine of sick) endAilment(site, machine);
   };
   await outlastAilment(cluster, { fault, sick: [...sick], begin, cure: cureAll });
   return fault;

@@ -33,6 +33,7 @@ export const SICKNESSES: Record<LastingFault, (patient: Patient) => unknown> = {
   "a minority's disks hang": ({ machine }) => machine.setDiskAilment("hangs"),
   "a minority's disks stay a hundred times slower": ({ machine }) =>
     machine.setDiskAilment("isHundredTimesSlower"),
+  "a minority's opens fail": ({ machine }) => machine.setDiskAilment("hasNoDescriptors"),
   "a minority's links stay thin": ({ site, machine, thinBytesPerMs }) =>
     site.degradeLinks(machine, { bytesPerMs: site.dice.pick(thinBytesPerMs) }),
   "a minority's clocks stay wrong": ({ site, machine }) =>
@@ -44,15 +45,15 @@ export const SICKNESSES: Record<LastingFault, (patient: Patient) => unknown> = {
 };
 
 /** Ends any of the `AILMENTS`. */
-export function endAilment(machine: Machine): void {
+export function endAilment(site: Site, machine: Machine): void {
   machine.setFull(false);
   machine.setDiskAilment(null);
+  machine.commandMs = site.settings.commandMs;
 }
 
 export function cure(site: Site, machine: Machine): void {
-  endAilment(machine);
+  endAilment(site, machine);
   machine.inquiryMs = 0;
-  machine.commandMs = site.settings.commandMs;
   if (machine.process !== null) machine.setClockError(0);
   site.mendLinks();
 }

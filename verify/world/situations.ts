@@ -5,6 +5,8 @@ export const AILMENTS = [
   "a minority's disks stay full",
   "a minority's disks hang",
   "a minority's disks stay a hundred times slower",
+  "a minority's opens fail",
+  "a minority's commands stay slow",
 ] as const;
 
 export const LASTING_FAULTS = [
@@ -13,7 +15,6 @@ export const LASTING_FAULTS = [
   "a minority's links stay thin",
   "a minority's clocks stay wrong",
   "a minority stays short of CPU",
-  "a minority's commands stay slow",
 ] as const;
 
 export type LastingFault = (typeof LASTING_FAULTS)[number];

@@ -146,7 +146,7 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
     const end = (): Promise<void> => {
       isOver = true;
       // Its own write may wait for its disk.
-      endAilment(world.machine(id));
+      endAilment(world.site, world.machine(id));
       return suffering;
     };
     await outlastAilment(ailingCluster(stage, write), { fault, sick: [id], begin, cure: end });

@@ -39,6 +39,7 @@ const TRIALS = {
   endlessCall: { ...TOLERANT, trial: "endlessCallCostsOneNode" },
   restartLoop: sickWith("a minority stays in a restart loop"),
   fullMinority: sickWith("a minority's disks stay full"),
+  minorityWithoutDescriptors: sickWith("a minority's opens fail"),
   hungMinority: sickWith("a minority's disks hang"),
   slowMinority: sickWith("a minority's disks stay a hundred times slower"),
   thinLinks: sickWith("a minority's links stay thin"),

@@ -45,6 +45,8 @@ const EVENTS = [
   "a member has a disk that hangs",
   "a member has a disk that is a hundred times slower",
   "a member has a disk that stays full",
+  "a member cannot open files",
+  "a member has slow commands",
   "a promised failure comes beside an ailing member",
   "an ailing member lowers the status to 0",
   "a member has links that close",

@@ -21,6 +21,8 @@ const FAILOVER_MS = 4000;
 const CALL_MS = 1000;
 const POLL_MS = 20;
 const JOB_MS = 200;
+/** Too slow to keep up with the callers. */
+const SLOW_COMMAND_MS = 150;
 
 /** Each makes `host` ail, and returns what ends that. */
 const AILMENTS = {
@@ -31,6 +33,16 @@ const AILMENTS = {
   "has a disk that is a hundred times slower"({ disk }: Host) {
     disk.setAilment("isHundredTimesSlower");
     return () => disk.setAilment(null);
+  },
+  "cannot open files"({ disk }: Host) {
+    disk.setAilment("hasNoDescriptors");
+    return () => disk.setAilment(null);
+  },
+  "has slow commands"(host: Host) {
+    host.commandMs = SLOW_COMMAND_MS;
+    return () => {
+      host.commandMs = 0;
+    };
   },
   "has a disk that stays full"(host: Host) {
     host.fill(0, true);

@@ -34,8 +34,8 @@ const GOOD: DiskManners = {
   misdirected: 0,
 };
 
-/** What can stay wrong with a disk that gives no error. */
-export type DiskAilment = "hangs" | "isHundredTimesSlower";
+/** What can stay wrong with a disk, or with the files of a process, without stopping a replica. */
+export type DiskAilment = "hangs" | "isHundredTimesSlower" | "hasNoDescriptors";
 
 /** The slowest clock needs at most this much true time per unit of local time. */
 const SLOWEST_CLOCK = 1.25;
@@ -140,10 +140,15 @@ export class SimDisk {
     this.unsynced.begin();
     const { memory } = this;
     const run = <T>(task: () => Promise<T>) => this.#run(life, task);
+    const opening = <T>(task: () => Promise<T>) =>
+      run(async () => {
+        if (this.#ailment !== "hasNoDescriptors") return task();
+        throw Object.assign(new Error("EMFILE: too many open files"), { code: "EMFILE" });
+      });
     return {
-      list: () => run(() => memory.list()),
-      read: (name) => run(() => this.#read(name, () => memory.read(name))),
-      open: async (name, create) => this.#file(life, await run(() => memory.open(name, create))),
+      list: () => opening(() => memory.list()),
+      read: (name) => opening(() => this.#read(name, () => memory.read(name))),
+      open: async (name, create) => this.#file(life, await opening(() => memory.open(name, create))),
       rename: (from, to) => run(() => memory.rename(from, to)),
       remove: (name) =>
         run(() => {
@@ -151,7 +156,7 @@ export class SimDisk {
           return memory.remove(name);
         }),
       syncDirectory: () =>
-        run(() => {
+        opening(() => {
           this.onDirectorySync();
           return memory.syncDirectory();
         }),

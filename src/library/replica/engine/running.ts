@@ -189,6 +189,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   get #ailment(): Ailment | null {
+    // A log that waits for a descriptor looks like one whose disk hangs.
+    if (this.#joined.opened.space.waitsForDescriptors) return "noDescriptors";
     if (this.#diskWatch.isSlow) return "slowDisk";
     if (this.#fence !== null || this.#joined.lostData.rebuildingUpTo > 0) return "badState";
     if (this.lag.reason !== null) return "farBehind";
