@@ -32,6 +32,14 @@ export const HEALTH_MUTANTS: readonly Mutant[] = [
     caughtBy: { ...IN_CLUSTER, check: "recoversInPlace" },
   },
   {
+    name: "E9 witness",
+    what: "a witness that gets no values never tries its disk",
+    file: "src/library/replica/health/disk-watch.ts",
+    find: "if (!isDue || heardUpTo",
+    replace: "if (true || heardUpTo",
+    caughtBy: TRIAL,
+  },
+  {
     name: "E10",
     what: "a leader whose disk hangs keeps leading",
     file: STEPS,

@@ -41,7 +41,7 @@ const TRIALS = {
   fullMinority: sickWith("a minority's disks stay full"),
   minorityWithoutDescriptors: sickWith("a minority's opens fail"),
   hungMinority: sickWith("a minority's disks hang"),
-  slowMinority: sickWith("a minority's disks stay a hundred times slower"),
+  slowDisks: sickWith("a minority's disks stay a hundred times slower"),
   thinLinks: sickWith("a minority's links stay thin"),
   wrongClocks: sickWith("a minority's clocks stay wrong"),
   starvedMinority: { ...sickWith("a minority stays short of CPU"), discovers: true },

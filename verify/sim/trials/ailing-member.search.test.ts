@@ -12,6 +12,12 @@ const drain = () => new Promise<void>((resolve) => setImmediate(resolve));
 
 const KINDS: Readonly<Record<string, (drawn: AilingCase) => boolean>> = {
   "E9: the status does not count on an ailing follower": ({ role }) => role === "follower",
+  "E9 witness: the status does not count on a witness whose disk hangs": ({
+    role,
+    hasWitness,
+    replicas,
+    ailment,
+  }) => role === "follower" && hasWitness && replicas === 3 && ailment === "has a disk that hangs",
   "E10: the job of an ailing leader goes on elsewhere": ({ role }) => role === "leader",
   "E10 priority: a priority does not bring leadership back to an ailing member": ({ role }) =>
     role === "preferred leader",

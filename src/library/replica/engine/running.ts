@@ -180,7 +180,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
   /** Tells the core when this replica's health has changed. The core itself knows of a full disk and a fence (E9). */
   #followHealth(): void {
     const { clock, electionMs } = this.#joined.context.options;
-    this.#diskWatch.check(clock.now());
+    const now = clock.now();
+    if (this.isWitness) this.#diskWatch.tryUnusedDisk(this.#core.heardUpTo, now);
+    this.#diskWatch.check(now);
     const ailment = this.#ailment;
     const hasBacklog = !this.isWitness && this.lag.ms > electionMs;
     if (ailment === this.#health.ailment && hasBacklog === this.#health.hasBacklog) return;
