@@ -84,7 +84,7 @@ groups:
         for: 10m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.job }} stops if one more member fails. Start or replace those that are down."
+          summary: "{{ $labels.job }} stops if one more member fails. Start or replace those that are down, and repair those that the status names."
 
       - alert: SynodLeaderChangesOften
         expr: >-

@@ -6,6 +6,7 @@ import * as diskSpace from "./extensions/disk-space/steps.js";
 import * as divergence from "./extensions/divergence/steps.js";
 import * as election from "./extensions/election/steps.js";
 import * as forwarding from "./extensions/forwarding/steps.js";
+import * as health from "./extensions/health/steps.js";
 import { sendHeartbeat } from "./extensions/heartbeats/hooks.js";
 import * as heartbeats from "./extensions/heartbeats/steps.js";
 import * as leases from "./extensions/leases/steps.js";
@@ -178,7 +179,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       divergence.onResynced(p, now, out);
       return;
     case "health":
-      p.health.own = event.health;
+      health.onOwnHealth(p, event.health, now);
       return;
     case "room":
       diskSpace.onRoom(p, event.isFull, now);

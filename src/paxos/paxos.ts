@@ -3,7 +3,7 @@
 // section 3. README.md in this folder says where to begin reading.
 import { describeState, digestState } from "./describe.js";
 import { onEvent } from "./dispatch.js";
-import { isReady, knownSurvey } from "./extensions/health/hooks.js";
+import { healthRank, knownSurvey } from "./extensions/health/hooks.js";
 import { isBarred } from "./extensions/leases/hooks.js";
 import { holdsLease } from "./extensions/leases/steps.js";
 import { syncedUpTo } from "./extensions/reconfiguration/steps.js";
@@ -110,9 +110,12 @@ export class Paxos {
     return this.isLeading && this.state.heartbeats.full.has(replica);
   }
 
-  /** Whether this replica leads, and `replica` ails or has much to execute, so that it would be a poor leader (E11). */
+  /**
+   * Whether this replica leads, and `replica` is in worse health, or has much to execute while this one has not (E11).
+   */
   knowsToBeUnready(replica: ReplicaId, now: number): boolean {
-    return this.isLeading && !isReady(this.state, replica, now);
+    const { state } = this;
+    return this.isLeading && healthRank(state, replica, now) < healthRank(state, state.self, now);
   }
 
   /** How many more failures the cluster can survive, and which voters ail, according to the leader (E9). */

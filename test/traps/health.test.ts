@@ -39,10 +39,12 @@ test("E9: every replica has the leader's figure, which leaves out the voters tha
   ]);
   tell(cluster, 4, null);
   assert.equal(figures(cluster), "11111");
+  tell(cluster, 4, "farBehind");
+  assert.equal(figures(cluster), "00000");
 });
 
 test("E9: a voter that only votes counts for the quorum, but another one must be able to take over", () => {
-  for (const ailment of ["badState", "farBehind", "unfit"] as const) {
+  for (const ailment of ["badState", "unfit"] as const) {
     const cluster = led(3);
     tell(cluster, 2, ailment);
     assert.equal(figures(cluster), "111", ailment);
@@ -74,10 +76,11 @@ test("E9: followers that cannot reach each other could not replace the leader", 
   assert.equal(figures(cluster), "000");
 });
 
-test("E10: a leader with a hung disk transfers its leadership, but not if only one other disk works", () => {
+test("E10: a leader with a slow disk transfers its leadership, but not if only one other disk works", () => {
   const cluster = led(3);
   tell(cluster, 2, "slowDisk");
   tell(cluster, 1, "slowDisk");
+  cluster.run(2 * T);
   assert.deepEqual(cluster.leaders, [1]);
   tell(cluster, 2, null, true);
   assert.deepEqual(cluster.leaders, [3]);
@@ -87,9 +90,36 @@ test("E10: a leader that is far behind transfers its leadership only to a replic
   const cluster = led(3);
   for (const id of [2, 3]) tell(cluster, id, null, true);
   tell(cluster, 1, "farBehind", true);
+  cluster.run(2 * T);
   assert.deepEqual(cluster.leaders, [1]);
   tell(cluster, 2, null);
   assert.deepEqual(cluster.leaders, [2]);
+});
+
+test("E10: the leader stays if the followers notice a little later that their disks are slow too", () => {
+  const cluster = led(3);
+  for (const id of [1, 2, 3]) tell(cluster, id, "slowDisk");
+  cluster.run(10 * T);
+  assert.deepEqual(cluster.leaders, [1]);
+});
+
+test("E10: beside a witness, which has none of the chosen values, an ailing leader transfers its leadership too", () => {
+  const cluster = led(3, 3);
+  cluster.propose(1, "x");
+  cluster.propose(1, "y");
+  tell(cluster, 1, "farBehind", true);
+  cluster.run(2 * T);
+  assert.deepEqual(cluster.leaders, [2]);
+});
+
+test("E11: a leader with a backlog would not wait for a successor with one, but for one with a hung disk", () => {
+  const cluster = led(3);
+  const unready = () => [2, 3].filter((id) => cluster.core(1).knowsToBeUnready(id, cluster.now));
+  tell(cluster, 2, null, true);
+  tell(cluster, 3, "slowDisk");
+  assert.deepEqual(unready(), [2, 3]);
+  tell(cluster, 1, null, true);
+  assert.deepEqual(unready(), [3]);
 });
 
 test("E11: a leader that stops or is full prefers a successor that is ready, and takes another at once", () => {

@@ -20,7 +20,7 @@ export const HEALTH_MUTANTS: readonly Mutant[] = [
     what: "a disk counts as sound as long as its writes end",
     file: "src/library/replica/health/disk-watch.ts",
     find: "wasSlow || isLate",
-    replace: "now - busySince > 5 * electionMs",
+    replace: "this.#waitedMs > 5 * electionMs",
     caughtBy: { ...IN_CLUSTER, check: "statusKeepsPromise" },
   },
   {
@@ -51,7 +51,7 @@ export const HEALTH_MUTANTS: readonly Mutant[] = [
     name: "E10 stall",
     what: "a leader whose disk hangs transfers its leadership, although the other disks hang too",
     file: STEPS,
-    find: "quorumWithSlot(p, slot, now).filter",
+    find: "soundQuorum(p, now).filter",
     replace: "p.others.filter",
     caughtBy: TRIAL,
   },

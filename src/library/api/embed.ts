@@ -87,8 +87,9 @@ export interface EmbeddedReplica<Command, Result, Query, Answer> {
   measurements(): ReplicaMeasurements;
   /**
    * Makes replica `to` the leader, or the most suitable one. Rejects with `Unavailable` if this replica does not lead,
-   * if no other takes over, or if one other than `to` does. It first waits, up to `requestTimeoutMs`, until `to` has
-   * executed its backlog and does not ail. With a leader lease, it also waits for `to` to grant that.
+   * if no other takes over, or if one other than `to` does. If `to` has a backlog or ails, and this replica is better
+   * off, it first waits for that to end, within `requestTimeoutMs`. With a leader lease, it also waits for `to` to
+   * grant that.
    */
   transferLeadership(to?: number): Promise<void>;
   /** The members of the cluster, as far as this replica knows. */

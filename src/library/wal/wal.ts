@@ -358,7 +358,7 @@ export class Wal {
       return;
     }
     const manifest = this.#compaction.next;
-    this.pace.countSyncs(2);
+    this.pace.add(2, 0);
     this.#promises.write({ promised, highest, ...manifest }, (error) => {
       if (error !== null) {
         this.#fail(error);
@@ -384,7 +384,7 @@ export class Wal {
     if (this.#failure !== null) return;
     const bytes = this.#assembler.place(this.#segments.index, this.#segments.position);
     this.#inFlightBytes = length;
-    this.pace.countSyncs(1);
+    this.pace.add(1, length);
     this.#segments.write(bytes, this.#batchDone);
   }
 
@@ -398,7 +398,7 @@ export class Wal {
     }
     empty(this.#records);
     this.#idleSince = this.#options.clock.now();
-    this.pace.end(length, this.#idleSince);
+    this.pace.end(this.#idleSince);
     this.#busy = false;
     this.#announce();
     // The callback may have appended records, so that another batch is already being written.

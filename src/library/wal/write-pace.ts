@@ -1,28 +1,34 @@
 // How long the log's writes take, for whoever has to judge its disk.
 
+export interface TimedWrite {
+  readonly beganAt: number;
+  /** How many syncs it takes, one after the other. It grows as the write goes on. */
+  syncs: number;
+  /** The length of its batch; 0 if it has none. */
+  bytes: number;
+  /** Infinity while it is in progress. */
+  endedAt: number;
+}
+
 export class WritePace {
-  /** When the write in progress has begun; Infinity if there is none. */
-  busySince = Number.POSITIVE_INFINITY;
-  /** How long the last write took for each of its syncs, in milliseconds. */
-  lastSyncMs = 0;
-  /** The length of its batch. */
-  lastBytes = 0;
-  /** The number of syncs in the write in progress. */
-  #syncs = 0;
+  /** The write in progress; null if there is none. */
+  current: TimedWrite | null = null;
+  /** The last write that has ended; null if none has. */
+  last: TimedWrite | null = null;
 
   begin(now: number): void {
-    this.busySince = now;
-    this.#syncs = 0;
+    this.current = { beganAt: now, syncs: 0, bytes: 0, endedAt: Number.POSITIVE_INFINITY };
   }
 
-  /** The write in progress includes so many further syncs, one after the other. */
-  countSyncs(syncs: number): void {
-    this.#syncs += syncs;
+  /** The write in progress goes on with so many syncs and bytes. */
+  add(syncs: number, bytes: number): void {
+    this.current!.syncs += syncs;
+    this.current!.bytes += bytes;
   }
 
-  end(bytes: number, now: number): void {
-    this.lastSyncMs = (now - this.busySince) / Math.max(1, this.#syncs);
-    this.lastBytes = bytes;
-    this.busySince = Number.POSITIVE_INFINITY;
+  end(now: number): void {
+    this.current!.endedAt = now;
+    this.last = this.current;
+    this.current = null;
   }
 }

@@ -33,7 +33,25 @@ export function statusOf(group: ReplicaStatus, members: readonly MemberStatus[],
   const toleratedFailures = Math.min(...[group, ...shards].map((one) => one.toleratedFailures));
   const backlogs = views.flatMap(({ copies }) => leaderAmong(copies)?.backlog ?? []);
   const backlog = backlogs.length === 0 ? null : totalBacklog(backlogs);
-  return { ...group, alarms, toleratedFailures, placement, ...(backlog && { backlog }) };
+  const ailingVoters = [...(group.ailingVoters ?? []), ...views.flatMap(ailingNodes)].filter(
+    ({ id }, index, all) => all.findIndex((first) => first.id === id) === index,
+  );
+  return {
+    ...group,
+    alarms,
+    toleratedFailures,
+    ...(ailingVoters.length > 0 && { ailingVoters }),
+    placement,
+    ...(backlog && { backlog }),
+  };
+}
+
+/** The nodes whose copies of this shard ail, according to its leader. */
+function ailingNodes({ copies }: ShardView): NonNullable<NodeStatus["ailingVoters"]> {
+  const leader = leaderAmong(copies);
+  return (leader?.ailingVoters ?? []).flatMap(({ id, ailment }) =>
+    leader!.members.filter((member) => member.id === id).map(({ node }) => ({ id: node, ailment })),
+  );
 }
 
 function leaderlessAlarms(shards: readonly PlacedShard[]): string[] {

@@ -25,7 +25,9 @@ const endlessAt = (url: string) =>
 
 test("an operator finds and kills a backfill that blocks its process, and then changes the cluster", async (t) => {
   const { app, urlOf } = await startApplication(t, ["r1", "r2", "r3\u001b[2J"]);
-  assert.match(await admin([urlOf(1), "status"]), /r3\\u001b\[2J.*can survive 1 more failure\./s);
+  await until(async () =>
+    /r3\\u001b\[2J.*can survive 1 more failure\./s.test(await admin([urlOf(1), "status"])),
+  );
   await assert.rejects(admin([urlOf(1), "status"], {}), /admin token is missing/);
   assert.match(
     await (await asAdmin(`${urlOf(1)}/metrics`)).text(),

@@ -68,7 +68,11 @@ export class ProgramWatchdog {
     const replica = this.#replica;
     this.#isHandingOver = true;
     try {
-      const peers = replica.status().connected.filter((id) => replica.voters.includes(id));
+      const { connected, ailingVoters = [] } = replica.status();
+      // A replica that ails would hand the leadership straight back (E10).
+      const ails = (peer: number): boolean =>
+        ailingVoters.some(({ id, ailment }) => id === peer && ailment !== "unfit");
+      const peers = connected.filter((id) => replica.voters.includes(id) && !ails(id));
       const answers = await Promise.all(
         peers.map(async (id) => ({ id, fitness: await this.#fitnessOf(id) })),
       );

@@ -93,12 +93,13 @@ export class Running<C, R, Q, A> implements Phase<C> {
   constructor(joined: Joining<C, R, Q, A>) {
     const { opened } = joined;
     const { witness } = opened.held;
+    const { heartbeatMs, electionMs } = joined.context.options;
     this.#joined = joined;
     this.genesis = opened.bootstrap.genesis!;
     this.#firstRoster = firstRoster(this.genesis);
     this.#core = makeCore(joined);
     this.#standstill = this.#makeStandstill();
-    this.#diskWatch = new DiskWatch({ electionMs: joined.context.options.electionMs, log: opened.wal });
+    this.#diskWatch = new DiskWatch({ heartbeatMs, electionMs, log: opened.wal });
     this.congestion = new Congestion(this.#links);
     this.lag = this.#makeLag();
     this.upgrade = this.#makeUpgradeGate();
@@ -719,8 +720,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   get diskWaitMs(): number {
-    const { context, opened } = this.#joined;
-    return Math.max(0, context.options.clock.now() - opened.wal.pace.busySince);
+    return this.#diskWatch.waitMs;
   }
 
   get incarnation(): number {
@@ -762,14 +762,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.canBeReplaced && others.every((voter) => this.mayRefuse(voter));
   }
 
-  /**
-   * Whether `to`, or if that is 0 every other replica, ails or has much to execute (E11). That is no reason to wait if
-   * this leader is no better off.
-   */
+  /** Whether `to`, or if that is 0 every other replica, is less ready to lead than this leader (E11). */
   isUnready(to: ReplicaId): boolean {
     const { id, clock } = this.#joined.context.options;
     const now = clock.now();
-    if (this.#health.hasBacklog || this.#core.knowsToBeUnready(id, now)) return false;
     const candidates = to === 0 ? holdersOf(this.#core.memberships.newest.membership) : [to];
     const others = candidates.filter((voter) => voter !== id);
     return this.canBeReplaced && others.every((voter) => this.#core.knowsToBeUnready(voter, now));

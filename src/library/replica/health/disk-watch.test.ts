@@ -9,17 +9,21 @@ const T = 500;
 /** A log whose syncs take `syncMs`, and a watch that checks it with every heartbeat. */
 class Watched {
   readonly pace = new WritePace();
-  readonly watch = new DiskWatch({ electionMs: T, log: { pace: this.pace, restate: () => this.#probe() } });
+  readonly watch = new DiskWatch({
+    heartbeatMs: 50,
+    electionMs: T,
+    log: { pace: this.pace, restate: () => this.#probe() },
+  });
   now = 0;
   syncMs = 1;
   probes = 0;
-  #write: { endsAt: number; bytes: number } | null = null;
+  #write: { endsAt: number } | null = null;
 
   write(bytes: number, syncs = 1): void {
     if (this.#write !== null) return;
     this.pace.begin(this.now);
-    this.pace.countSyncs(syncs);
-    this.#write = { endsAt: this.now + syncs * this.syncMs, bytes };
+    this.pace.add(syncs, bytes);
+    this.#write = { endsAt: this.now + syncs * this.syncMs };
   }
 
   #probe(): void {
@@ -32,7 +36,7 @@ class Watched {
     let wasSlow = false;
     for (const end = this.now + ms; this.now < end; this.now += 1) {
       if (this.#write !== null && this.#write.endsAt <= this.now) {
-        this.pace.end(this.#write.bytes, this.now);
+        this.pace.end(this.now);
         this.#write = null;
       }
       each();
@@ -83,4 +87,23 @@ test("a pause of the process in the middle of a write does not make a disk slow"
   log.now += 100 * T;
   log.watch.check(log.now);
   assert.equal(log.pass(20 * T), false);
+});
+
+test("an event loop that is blocked again and again does not make a disk slow, but a hung disk is still found", () => {
+  const log = new Watched();
+  const blockOften = (): boolean => {
+    let wasSlow = false;
+    for (let i = 0; i < 400; i += 1) {
+      log.write(100);
+      log.now += 199;
+      // The timers of the event loop come before the callback of the write.
+      log.watch.check(log.now);
+      wasSlow ||= log.pass(1);
+    }
+    return wasSlow;
+  };
+  assert.equal(blockOften(), false);
+  assert.equal(log.watch.waitMs, 0);
+  log.syncMs = Number.POSITIVE_INFINITY;
+  assert.equal(blockOften(), true);
 });

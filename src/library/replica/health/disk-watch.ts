@@ -1,8 +1,9 @@
 // Notices that the disk of the log hangs, or is too slow for an election (E9). A promise takes two syncs, perhaps after
 // a third that is under way, and must reach the candidate within T. One slow write proves nothing, so the disk counts
-// as slow only after it has done no quick write for a while.
+// as slow only after it has done no quick write for a while. Nor does a write count against the disk if this process
+// was paused or busy meanwhile.
 import type { Slot } from "../../../paxos/terms/ballot.js";
-import type { WritePace } from "../../wal/write-pace.js";
+import type { TimedWrite, WritePace } from "../../wal/write-pace.js";
 
 /** In units of T: the longest sync that counts as quick. */
 const MAX_SYNC = 0.25;
@@ -15,6 +16,7 @@ const SLOWEST_BYTES_PER_MS = 1000;
 const WITNESS_PROBE_INTERVAL = 2;
 
 export interface DiskWatchPorts {
+  readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly log: { readonly pace: WritePace; restate(): void };
 }
@@ -24,12 +26,22 @@ export class DiskWatch {
   /** For how long every check has found the disk slow. */
   #slowMs = 0;
   #checkedAt = Number.POSITIVE_INFINITY;
+  /** The last check before which this process had been paused or busy. */
+  #blockedAt = Number.NEGATIVE_INFINITY;
+  /** The write that was in progress at the last check, and for how long this process has waited for it while it ran. */
+  #watched: TimedWrite | null = null;
+  #waitedMs = 0;
   #probedAt = Number.NEGATIVE_INFINITY;
   /** What the others had got chosen when a witness last tried its disk. */
   #triedUpTo: Slot = 0;
 
   constructor(ports: DiskWatchPorts) {
     this.#ports = ports;
+  }
+
+  /** For how long the write in progress has been waiting for the disk; 0 if there is none. */
+  get waitMs(): number {
+    return this.#watched === this.#ports.log.pace.current ? this.#waitedMs : 0;
   }
 
   get isSlow(): boolean {
@@ -50,21 +62,40 @@ export class DiskWatch {
   /** Call this after every turn. */
   check(now: number): void {
     const { electionMs, log } = this.#ports;
-    const { busySince, lastSyncMs, lastBytes } = log.pace;
-    const wasSlow = lastSyncMs > MAX_SYNC * electionMs + lastBytes / SLOWEST_BYTES_PER_MS;
-    const isLate = now - busySince > electionMs;
-    // Turns come at least with every heartbeat. A longer time between two is a pause, which is not the disk's fault.
-    const elapsedMs = Math.min(Math.max(0, now - this.#checkedAt), electionMs);
-    this.#checkedAt = now;
+    const { current, last } = log.pace;
+    const elapsedMs = this.#elapsedAt(now);
+    this.#waitedMs = current !== null && current === this.#watched ? this.#waitedMs + elapsedMs : 0;
+    this.#watched = current;
+    const isLate = current !== null && this.#waitedMs > electionMs + current.bytes / SLOWEST_BYTES_PER_MS;
+    const wasSlow = last !== null && this.#isSlowWrite(last);
     this.#slowMs = wasSlow || isLate ? this.#slowMs + elapsedMs : 0;
     // An idle cluster writes nothing that could confirm the suspicion or end it.
     if (wasSlow && now >= this.#probedAt + electionMs) this.#probe(now);
   }
 
+  /**
+   * The time since the last check that counts against the disk. A turn comes at least with every heartbeat, so a longer
+   * gap means that the process was blocked. It still counts for a little, so that even a busy process finds a hung
+   * disk.
+   */
+  #elapsedAt(now: number): number {
+    const { heartbeatMs, electionMs } = this.#ports;
+    const gapMs = Math.max(0, now - this.#checkedAt);
+    this.#checkedAt = now;
+    if (gapMs <= Math.max(MAX_SYNC * electionMs, 1.25 * heartbeatMs)) return gapMs;
+    this.#blockedAt = now;
+    return heartbeatMs / 4;
+  }
+
+  #isSlowWrite({ beganAt, endedAt, syncs, bytes }: TimedWrite): boolean {
+    const maxMs = Math.max(1, syncs) * MAX_SYNC * this.#ports.electionMs + bytes / SLOWEST_BYTES_PER_MS;
+    return endedAt - beganAt > maxMs && beganAt >= this.#blockedAt;
+  }
+
   /** Writes the promise again, which is the write that an election needs. A write in progress serves just as well. */
   #probe(now: number): void {
     const { log } = this.#ports;
-    if (log.pace.busySince <= now) return;
+    if (log.pace.current !== null) return;
     this.#probedAt = now;
     log.restate();
   }

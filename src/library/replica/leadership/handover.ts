@@ -8,6 +8,9 @@ import type { Wording } from "../../faults/wording.js";
 import { Unavailable } from "../calls/errors.js";
 import type { LocalReplica } from "../members/member-path.js";
 
+/** The share of the request timeout for which to wait. A caller at another replica must still get the refusal. */
+const READY_WAIT = 0.8;
+
 /** Who leads, as a running replica sees it, and how it can change that. `Running` describes each. */
 export interface Leadership {
   readonly leader: ReplicaId;
@@ -67,20 +70,18 @@ export async function transferLeadership(
   if (leadership.lacksSpace(to))
     throw refusal(say`the disk of ${replicaOf(to)} is full, so it would refuse writes: choose another one`);
   const successor = to === 0 ? "the successor" : replicaOf(to);
-  const obstacle = (): string | null => {
-    if (leadership.mayRefuse(to))
-      return "it does not answer the leader, or has just started and waits for an earlier leader's lease to end";
-    if (urgency === "whenReady" && leadership.isUnready(to))
-      return "it has many commands left to execute, or the status lists it as ailing";
-    return null;
-  };
-  for (
-    let ms = 0, reason = obstacle();
-    reason !== null && replica.isOpen;
-    ms += heartbeatMs, reason = obstacle()
-  ) {
-    if (ms >= requestTimeoutMs)
-      throw refusal(say`${successor} cannot take over yet: ${reason}; try again later`);
+  const isUnready = (): boolean => urgency === "whenReady" && leadership.isUnready(to);
+  for (let ms = 0; (leadership.mayRefuse(to) || isUnready()) && replica.isOpen; ms += heartbeatMs) {
+    if (ms >= requestTimeoutMs) {
+      throw refusal(
+        say`${successor} cannot take over yet: it does not answer the leader, or has just started and waits for an earlier leader's lease to end; try again later`,
+      );
+    }
+    if (ms >= READY_WAIT * requestTimeoutMs && !leadership.mayRefuse(to)) {
+      throw refusal(
+        say`${successor} cannot take over yet: it has many commands left to execute, or the status lists it as ailing; try again later, or choose another one`,
+      );
+    }
     await sleep(clock, heartbeatMs);
   }
   replica.checkOpen();

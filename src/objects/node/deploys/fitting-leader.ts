@@ -34,7 +34,9 @@ export async function keepLeaderFitting(group: Group): Promise<void> {
 function offerOf({ replica, objects }: Group): Offer {
   // It would hand the leadership straight back.
   const isFullAlone = replica.lackOfSpace !== null && !replica.isQuorumFull;
-  if (!replica.isReadable || replica.isClosing || isFullAlone) return null;
+  const ailing = (replica.status().ailingVoters ?? []).map(({ id }) => id);
+  const ailsAlone = ailing.includes(replica.options.id) && !ailing.includes(replica.leader);
+  if (!replica.isReadable || replica.isClosing || isFullAlone || ailsAlone) return null;
   return new Map(
     Array.from(objects.ownEntries, ([name, { version, migrations }]) => [name, { version, migrations }]),
   );

@@ -190,7 +190,7 @@ export class Copy {
   /** Tells the hub if anything has changed. */
   publish(): void {
     const { replica, objects } = this.group;
-    const { id, leader, ballot, alarms, toleratedFailures } = replica.status();
+    const { id, leader, ballot, alarms, toleratedFailures, ailingVoters } = replica.status();
     const { identity } = this.network;
     const idle = idleReport(this.#shard, this.#view.self, id, "starting");
     const report: CopyReport =
@@ -206,7 +206,7 @@ export class Copy {
             alarms: [...alarms, ...this.#findings.alarms],
             members: this.#members,
             isServing: replica.isReadable && replica.voters.includes(id),
-            ...(leader === id && { toleratedFailures }),
+            ...(leader === id && { toleratedFailures, ...(ailingVoters && { ailingVoters }) }),
             nextId: replica.roster?.nextId ?? 0,
             generation: objects.catalog.generation,
             ...earlyMigrationsIn(objects.catalog.entries),

@@ -1,5 +1,5 @@
 // What each node tells the others about itself and its copies. The names of the fields are a released format.
-import type { Identity, MemberStatus } from "../../../library/for-products/replicas.js";
+import type { Identity, MemberStatus, ReplicaStatus } from "../../../library/for-products/replicas.js";
 import type { Backlog } from "../../machine/pending-work.js";
 
 /** A node's id in the placement group. It is never used again, and belongs to one disk. */
@@ -34,6 +34,8 @@ export interface CopyReport {
   readonly isServing: boolean;
   /** Only from the leader: the figure of its status. Releases before 0.10.0 lack it. */
   readonly toleratedFailures?: number;
+  /** Only from the leader: the copies on which that figure does not count, by their replica ids. */
+  readonly ailingVoters?: ReplicaStatus["ailingVoters"];
   /** A replica id; 0 if it knows none. */
   readonly leader: number;
   readonly ballot: number;

@@ -34,27 +34,50 @@ function spareLinks({ memberships, self, election }: PaxosState): number {
 export function ailmentOf(p: PaxosState, replica: ReplicaId, now: number): Ailment | null {
   if (replica === p.self) return ownAilment(p);
   if (!p.election.linked.has(replica)) return "unreachable";
-  const heardAt = p.heartbeats.ackedSentAt.get(replica) ?? p.proposer.startedAt;
-  if (now - heardAt > MAX_SILENCE * p.electionMs) return "silent";
+  if (isSilent(p, replica, now)) return "silent";
   // A follower of an older release sends no report, but it does say whether its disk is full.
   return p.heartbeats.full.has(replica) ? "fullDisk" : (p.health.reports.get(replica)?.ailment ?? null);
+}
+
+/** A new leader gives a voter time for its first answer, unless the last leader has already found it silent. */
+function isSilent(p: PaxosState, replica: ReplicaId, now: number): boolean {
+  const heardAt = p.heartbeats.ackedSentAt.get(replica);
+  if (now - (heardAt ?? p.proposer.startedAt) > MAX_SILENCE * p.electionMs) return true;
+  const lastAiling = heardAt === undefined ? (p.health.survey?.ailing ?? []) : [];
+  return lastAiling.some(({ id, ailment }) => id === replica && ailment === "silent");
 }
 
 /** At the leader: whether `replica` could begin the work of a leader at once (E11). */
 export function isReady(p: PaxosState, replica: ReplicaId, now: number): boolean {
   const ailment = ailmentOf(p, replica, now);
   // What makes a replica unfit for a product's own role, such as owning a volume, does not concern its leading.
-  return (ailment === null || ailment === "unfit") && p.health.reports.get(replica)?.hasBacklog !== true;
+  const health = replica === p.self ? p.health.own : p.health.reports.get(replica);
+  return (ailment === null || ailment === "unfit") && health?.hasBacklog !== true;
+}
+
+/** Higher is better (E11). A full disk still takes deletions (F29), but a hung disk cannot even prepare. */
+export function healthRank(p: PaxosState, voter: ReplicaId, now: number): number {
+  if (isReady(p, voter, now)) return 3;
+  const ailment = ailmentOf(p, voter, now);
+  if (canVoteWith(ailment)) return 2;
+  return ailment === "fullDisk" ? 1 : 0;
 }
 
 /**
- * At the leader: the other voters that can vote and whose disks show `slot` as chosen. There are none unless they are a
- * phase-1 quorum, which can elect a leader without this replica's disk (E10).
+ * At the leader: the other voters that can vote, and whose disks show `slot` as chosen. There are none unless they are
+ * a phase-1 quorum, which can elect a leader without this replica's disk (E10).
  */
 export function quorumWithSlot(p: PaxosState, slot: Slot, now: number): ReplicaId[] {
-  const voters = p.others.filter(
-    (peer) => (p.heartbeats.synced.get(peer) ?? 0) >= slot && canVoteWith(ailmentOf(p, peer, now)),
-  );
+  return votingQuorum(p, (peer) => (p.heartbeats.synced.get(peer) ?? 0) >= slot, now);
+}
+
+/** The same for the voters that have reported their health. A replica of an older release does not. */
+export function quorumWithReports(p: PaxosState, now: number): ReplicaId[] {
+  return votingQuorum(p, (peer) => p.health.reports.has(peer), now);
+}
+
+function votingQuorum(p: PaxosState, counts: (peer: ReplicaId) => boolean, now: number): ReplicaId[] {
+  const voters = p.others.filter((peer) => counts(peer) && canVoteWith(ailmentOf(p, peer, now)));
   return isPhase1Quorum(p.membership, voters) ? voters : [];
 }
 
@@ -80,7 +103,11 @@ export function takeSurvey(p: PaxosState, now: number): HealthSurvey {
 function toleratedBy(membership: Membership, ailing: readonly AilingVoter[]): number {
   const ailmentOfVoter = (voter: ReplicaId): Ailment | null =>
     ailing.find(({ id }) => id === voter)?.ailment ?? null;
-  const voting = membership.voters.filter((voter) => canVoteWith(ailmentOfVoter(voter)));
+  // A replica that is far behind may be so busy with slow commands that its votes come too late for an election.
+  const voting = membership.voters.filter((voter) => {
+    const ailment = ailmentOfVoter(voter);
+    return canVoteWith(ailment) && ailment !== "farBehind";
+  });
   const sound = holdersOf(membership).filter((voter) => ailmentOfVoter(voter) === null);
   return Math.min(spareVoters(membership, voting), sound.length - 1);
 }

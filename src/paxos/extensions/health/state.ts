@@ -12,6 +12,8 @@ export class Health {
   sendsSurvey = false;
   /** This replica's health, according to the last `health` event. */
   own: OwnHealth = { ailment: null, hasBacklog: false };
+  /** Since when `own.ailment` has been the same. */
+  ailingSince = 0;
   /** At the leader: the latest report of each follower at the current ballot. */
   reports = new Map<ReplicaId, HealthReport>();
   /** At a follower: the latest survey that it has heard; null if there was none. */

@@ -8,10 +8,9 @@ import type { PaxosState } from "../../state.js";
 import { startPrepare } from "../../steps/phase-1.js";
 import { stepDown } from "../../steps/step-down.js";
 import { NO_BALLOT, type ReplicaId, replicaOf } from "../../terms/ballot.js";
-import { canVoteWith } from "../../terms/health.js";
 import type { TransferMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
-import { ailmentOf, isReady } from "../health/hooks.js";
+import { healthRank } from "../health/hooks.js";
 import { isWitness } from "../witness/hooks.js";
 
 /** Steps down in favour of `to`, or of the best successor if `to` is 0. Returns false if nobody can take over. */
@@ -39,14 +38,6 @@ export function transferToBest(
 ): boolean {
   const bestFirst = candidates.toSorted((a, b) => healthRank(p, b, now) - healthRank(p, a, now));
   return bestFirst.some((candidate) => transferLeadership(p, candidate, now, out));
-}
-
-/** Higher is better. A full disk still takes deletions (F29), but a voter with a hung disk could not even prepare. */
-function healthRank(p: PaxosState, voter: ReplicaId, now: number): number {
-  if (isReady(p, voter, now)) return 3;
-  const ailment = ailmentOf(p, voter, now);
-  if (canVoteWith(ailment)) return 2;
-  return ailment === "fullDisk" ? 1 : 0;
 }
 
 /**
