@@ -22,7 +22,14 @@ test("the sample has bugs of every search", () => {
 
 test("a change selects the bugs that are planted in its file, listed in it, or caught by it", () => {
   assert.ok(namesOf(changed("src/paxos/roles/acceptor-rules.ts")).includes("M12"));
-  assert.deepEqual(namesOf(changed("verify/mutants/step-mutants.ts")), ["steps read", "steps committed"]);
+  assert.deepEqual(namesOf(changed("verify/mutants/step-mutants.ts")), [
+    "steps read",
+    "steps committed",
+    "steps none",
+    "steps replied",
+    "steps snapshot",
+    "steps long slots",
+  ]);
   assert.deepEqual(namesOf(changed("src/library/node/network/tcp-network.test.ts")), ["F31"]);
   assert.deepEqual(
     searchesOf(changed("verify/database/faults.ts")),
