@@ -3,6 +3,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import type { Clock } from "../../base/clock.js";
 import { hostPortText } from "../../base/host-port.js";
+import { lacksDescriptors } from "../../base/no-descriptors.js";
 import { messageOf } from "../../base/thrown.js";
 import { inTime, sleep } from "../../base/wait.js";
 import type { FileSystem } from "../../volume/files/file-system.js";
@@ -130,8 +131,7 @@ export class KeptWorkplace implements Workplace {
     const { call, clock } = this.#options;
     const volume = this.#path;
     // The kernel reports no lazy unmount while a file is open, and new files would go to the directory beneath.
-    if (!this.#isEnded && volumeAt(volume) !== process.pid)
-      this.#giveUp(new Error(`somebody has unmounted ${volume}`));
+    if (!this.#isEnded && isUnmounted(volume)) this.#giveUp(new Error(`somebody has unmounted ${volume}`));
     // In this order, a pause between the two readings only shortens the lease.
     this.#tell({ kind: "keepUntil", machineMs: machineNow(call) + leaseEnd - clock.now() });
   }
@@ -280,5 +280,15 @@ export class KeptWorkplace implements Workplace {
   #tell(message: ToKeeper): void {
     // If the keeper is gone, its `exit` follows.
     if (!this.#isEnded) this.#keeper.send(message, () => {});
+  }
+}
+
+/** Without a free descriptor this cannot be told, and the next renewal of the lease looks again. */
+function isUnmounted(volume: string): boolean {
+  try {
+    return volumeAt(volume) !== process.pid;
+  } catch (error) {
+    if (lacksDescriptors(error)) return false;
+    throw error;
   }
 }
