@@ -2,6 +2,7 @@
 // while the current one fills up, so that switching to it does not wait for the disk.
 import { assert } from "../../base/assert.js";
 import { crc32 } from "../../base/crc32.js";
+import { lacksDescriptors } from "../../base/no-descriptors.js";
 import { isNoSpace } from "../../base/no-space.js";
 import type { SegmentSize } from "./compaction.js";
 import { DataDirectoryError } from "./data-directory-error.js";
@@ -185,7 +186,12 @@ export class SegmentFiles {
     this.#lowest = lowest;
     const gone = [...this.#sizes.keys()].filter((index) => index >= from && index < lowest);
     if (gone.length === 0) return;
-    this.#removing = this.#removing.then(() => this.#remove(gone)).catch(this.#onFailed);
+    this.#removing = this.#removing
+      .then(() => this.#remove(gone))
+      .catch((error: Error) => {
+        // Only a stop ends the wait for a descriptor. The next start removes what is left.
+        if (!lacksDescriptors(error)) this.#onFailed(error);
+      });
   }
 
   async #remove(gone: readonly number[]): Promise<void> {

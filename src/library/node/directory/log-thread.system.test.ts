@@ -13,9 +13,10 @@ import { NodeDisk } from "./node-disk.js";
 import { openStorage } from "./storage.js";
 
 const SEGMENT = "log-0000000001";
+const DEVICE = 1;
 
 test("it writes and reads parts of buffers, small and large, and leaves them to their owner", async (t) => {
-  const thread = await LogThread.join();
+  const thread = await LogThread.join(DEVICE);
   t.after(() => thread.leave());
   const disk = NodeDisk.in(scratchFolder(), thread);
   const file = await disk.open(SEGMENT, true);
@@ -34,7 +35,7 @@ test("it writes and reads parts of buffers, small and large, and leaves them to 
 });
 
 test("its errors are those of the pool", async (t) => {
-  const thread = await LogThread.join();
+  const thread = await LogThread.join(DEVICE);
   t.after(() => thread.leave());
   const missing = join(scratchFolder(), "missing");
   const errorOf = (calls: FileCalls): Promise<unknown> =>
@@ -46,8 +47,8 @@ test("its errors are those of the pool", async (t) => {
 });
 
 test("replicas share it, and it ends after the last of them and the last open file", async () => {
-  const thread = await LogThread.join();
-  assert.equal(await LogThread.join(), thread);
+  const thread = await LogThread.join(DEVICE);
+  assert.equal(await LogThread.join(DEVICE), thread);
   const file = await NodeDisk.in(scratchFolder(), thread).open(SEGMENT, true);
   thread.leave();
   thread.leave();
@@ -55,9 +56,23 @@ test("replicas share it, and it ends after the last of them and the last open fi
   await file.close();
   // The number of the descriptor may belong to another file by now.
   await assert.rejects(file.size(), /the thread of the log has ended/);
-  const next = await LogThread.join();
+  const next = await LogThread.join(DEVICE);
   next.leave();
   assert.notEqual(next, thread);
+});
+
+test("another disk gets its own thread, and many logs on one disk get up to four", async (t) => {
+  const joined: LogThread[] = [];
+  t.after(() => {
+    for (const thread of joined) thread.leave();
+  });
+  const threadsAfter = async (device: number, replicas: number): Promise<number> => {
+    for (let i = 0; i < replicas; i += 1) joined.push(await LogThread.join(device));
+    return new Set(joined).size;
+  };
+  assert.equal(await threadsAfter(DEVICE, 3), 1);
+  assert.equal(await threadsAfter(DEVICE + 1, 1), 2);
+  assert.equal(await threadsAfter(DEVICE, 20), 5);
 });
 
 test("where no thread can start, the log uses the pool, and the operator is told", async (t) => {

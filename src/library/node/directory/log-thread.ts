@@ -1,6 +1,6 @@
 // The thread that reads and writes the files of the log (D6). Node's thread pool belongs to the application too, so a
-// commit would wait there behind every password hash. The protocol's own thread must not wait for a disk at all.
-// A thread takes about 10 MB, so the replicas of one JavaScript thread share it, and it ends after the last of them.
+// commit would wait there behind every password hash. The protocol's own thread must not wait for a disk at all. A
+// thread takes about 10 MB, so several replicas on the same disk share one, and it ends after the last of them.
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
@@ -49,21 +49,29 @@ type Answered = (error: Error | null, value: number, buffer?: ArrayBuffer) => vo
 const SPARE_BYTES = 32 << 10;
 const MOST_SPARES = 32;
 
-/** The thread that the next replica gets, from its start until nobody uses it. */
-let current: LogThread | null = null;
+/** A thread syncs one log at a time, so a node with many shards gets as many threads as Node's pool has. */
+const REPLICAS_PER_THREAD = 3;
+const MAX_THREADS_PER_DISK = 4;
+
+/** Each stays here from its start until nobody uses it. */
+const running = new Set<LogThread>();
 
 export class LogThread implements FileCalls {
+  /** The device of its logs. A disk that hangs must not hold up the logs on another one. */
+  readonly #device: number;
   readonly #worker: Worker;
   readonly #started: Promise<void>;
   /** The calls that have not been answered, oldest first. */
   readonly #calls: Answered[] = [];
   readonly #spares: ArrayBuffer[] = [];
+  #replicas = 0;
   /** The replicas, the open files and the unanswered calls. */
   #users = 0;
   /** Once this is set, every call fails with it. Node.js has then closed the files of the thread. */
   #ended: Error | null = null;
 
-  private constructor() {
+  private constructor(device: number) {
+    this.#device = device;
     checkDescriptorsForThread();
     this.#worker = new Worker(PROGRAM, {
       eval: true,
@@ -78,22 +86,35 @@ export class LogThread implements FileCalls {
     });
     this.#worker.on("error", (error) => this.#end(error));
     this.#worker.on("exit", (status) => this.#end(new Error(`it has exited with status ${status}`)));
-    this.#started = once(this.#worker, "message").then(() => {
+    const first = Promise.race([once(this.#worker, "message"), once(this.#worker, "exit")]);
+    this.#started = first.then(() => {
+      if (this.#ended !== null) throw this.#ended;
       this.#worker.on("message", (reply: Reply) => this.#onReply(reply));
       this.#worker.unref();
     });
   }
 
   /** Call `leave` afterwards. Rejects if no thread can be started, as under Node's permission model. */
-  static async join(): Promise<LogThread> {
-    current ??= new LogThread();
-    const thread = current;
+  static async join(device: number): Promise<LogThread> {
+    const ofDisk = [...running].filter((thread) => thread.#device === device);
+    let [thread] = ofDisk.sort((a, b) => a.#replicas - b.#replicas);
+    const mayAdd = ofDisk.length < MAX_THREADS_PER_DISK;
+    if (thread === undefined || (mayAdd && thread.#replicas >= REPLICAS_PER_THREAD)) {
+      thread = new LogThread(device);
+      running.add(thread);
+    }
+    thread.#replicas += 1;
     thread.#users += 1;
     await thread.#started;
     return thread;
   }
 
   leave(): void {
+    this.#replicas -= 1;
+    this.#release();
+  }
+
+  #release(): void {
     this.#users -= 1;
     if (this.#users > 0) return;
     this.#end(new Error("its replicas are closed"));
@@ -135,7 +156,7 @@ export class LogThread implements FileCalls {
   close(descriptor: number, done: Done): void {
     this.#call(["close", descriptor], (error) => {
       // The system releases the descriptor even if it reports an error.
-      this.leave();
+      this.#release();
       done(error);
     });
   }
@@ -164,11 +185,11 @@ export class LogThread implements FileCalls {
     if (this.#calls.length === 0) this.#worker.unref();
     answered(failure && Object.assign(new Error(failure.message), failure), value, buffer);
     if (buffer?.byteLength === SPARE_BYTES && this.#spares.length < MOST_SPARES) this.#spares.push(buffer);
-    this.leave();
+    this.#release();
   }
 
   #end(cause: unknown): void {
-    if (current === this) current = null;
+    running.delete(this);
     this.#ended ??= new Error(`the thread of the log has ended: ${messageOf(cause)}`, { cause });
     for (const answered of this.#calls.splice(0)) answered(this.#ended, 0);
   }

@@ -1,6 +1,6 @@
 // Opens the data directory of a replica: locks it, checks it, then opens the machine. Rule: two processes never use the
 // same directory, and a refused directory is not changed.
-import { readdir, rm } from "node:fs/promises";
+import { readdir, rm, stat } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import { isNoSpace } from "../../../base/no-space.js";
@@ -40,7 +40,7 @@ export async function openStorage<C, R, Q, A>(
     return lock.release();
   };
   try {
-    thread = await joinLogThread((fault) => faults.push(fault));
+    thread = await joinLogThread(path, (fault) => faults.push(fault));
     const disk = NodeDisk.in(path, thread);
     await assertWhole(path, disk);
     await prepare(disk);
@@ -56,9 +56,10 @@ export async function openStorage<C, R, Q, A>(
 }
 
 /** Without a thread of its own, the log still works in the pool. A lack of descriptors passes, so it is no reason. */
-async function joinLogThread(tell: (fault: string) => void): Promise<LogThread | undefined> {
+async function joinLogThread(path: string, tell: (fault: string) => void): Promise<LogThread | undefined> {
+  const { dev } = await stat(path);
   try {
-    return await LogThread.join();
+    return await LogThread.join(dev);
   } catch (error) {
     if (lacksDescriptors(error)) throw error;
     tell(

@@ -5,7 +5,9 @@ import type { Disk, DiskFile } from "../../wal/disk.js";
 
 /**
  * Storage of your own for one replica: a set of named files. Test it with `storageContract`. If it is full, reject with
- * an error whose `code` is `ENOSPC`: then the replica waits for space. After any other failure it stops.
+ * an error whose `code` is `ENOSPC`: then the replica waits for space. With the code `EMFILE` or `ENFILE`, which must
+ * mean that nothing has changed, the replica repeats `list`, `create`, `open` or the `sync` of the storage later. After
+ * any other failure it stops.
  */
 export interface ReplicaStorage {
   /** The names of all files. */

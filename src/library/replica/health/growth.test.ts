@@ -44,11 +44,13 @@ test("while too few replicas have disk space, the leader refuses and drops comma
   assert.match(told.join("; "), /^the disks of too many .*; enough voters have free disk space again$/);
 });
 
-test("while the log waits for space, messages that would be recorded are dropped", () => {
+test("while the log waits for space or a descriptor, messages that would be recorded are dropped", () => {
   const space = new DiskSpace(new ManualClock());
   const gate = { machine, space, wal: { isStuck: true }, core: { isLeading: false } };
   const transfer: Event = { kind: "message", from: 2, message: { kind: "transfer", ballot: 1, to: 1 } };
-  assert.equal(admitted(transfer, gate), transfer);
+  assert.equal(admitted(transfer, { ...gate, wal: { isStuck: false } }), transfer);
+  // A log that waits for a descriptor is stuck too, although no command is refused.
+  assert.equal(admitted(transfer, gate), null);
   void space.lacks("the log");
   assert.equal(admitted(transfer, gate), null);
   assert.deepEqual(admitted(forward(1), gate), forward(1));

@@ -9,7 +9,10 @@ import { NoSpace } from "../calls/errors.js";
 
 type Machine<C> = Pick<StateMachine<C, never, never, never>, "decode" | "grows">;
 
-/** Messages that lead to records. While the log waits for space, they would only fill the memory. All are repeated. */
+/**
+ * Messages that lead to records. While the log waits for space or a descriptor, they would only fill the memory. All
+ * are repeated.
+ */
 const RECORDED: readonly MessageKind[] = ["prepare", "accept", "learned", "transfer"];
 
 /** Why a command from a caller is refused; null if it is not. */
@@ -34,10 +37,10 @@ export interface Gate<C> {
 
 /** What is left of an event from another replica; null if nothing is. */
 export function admitted<C>(event: Event, { machine, space, wal, core }: Gate<C>): Event | null {
-  if (event.kind !== "message" || space.refusal === null) return event;
+  if (event.kind !== "message") return event;
   const { message } = event;
   if (wal.isStuck && RECORDED.includes(message.kind)) return null;
-  if (message.kind !== "forward" || !core.isLeading) return event;
+  if (space.refusal === null || message.kind !== "forward" || !core.isLeading) return event;
   const commands = message.commands.filter(({ payload }) => !payloadAddsData(payload, machine));
   space.droppedCommands += message.commands.length - commands.length;
   return commands.length === 0 ? null : { ...event, message: { ...message, commands } };

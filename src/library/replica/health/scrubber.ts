@@ -2,6 +2,7 @@
 // the machine's state, the chosen values that the log keeps, and what only a start reads. Rule: a slice is short, and a
 // pass takes half a day, however much there is, so that everything is read once a day and nobody notices.
 
+import { lacksDescriptors } from "../../../base/no-descriptors.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { DurableState } from "../../machine/machine.js";
 import { REPLICA_SIZES, type ReplicaSizes } from "../sizes.js";
@@ -116,7 +117,8 @@ export class Scrubber {
         },
         (error: Error) => {
           this.#logAt = NEVER;
-          onBroken(error);
+          // Only a stop ends the wait for a descriptor.
+          if (!lacksDescriptors(error)) onBroken(error);
         },
       );
   }

@@ -70,7 +70,10 @@ export class Pins {
     const pin = this.#pins.get(version);
     if (pin === undefined) throw released();
     if (pin.isEvicted)
-      throw new Unreadable("evicted", "the disk has no room for the old versions that this snapshot needs");
+      throw new Unreadable(
+        "evicted",
+        "the disk has no room for the old versions that this snapshot needs, or no file could be opened for them",
+      );
     const frame = pin.kept.get(block);
     return frame === undefined ? null : this.#pool.read(frame);
   }
