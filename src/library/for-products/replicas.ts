@@ -27,6 +27,7 @@ export type { ReplicaNetwork } from "../replica/custom/network.js";
 export type { ReplicaStorage, StorageFile } from "../replica/custom/storage.js";
 export type { TuningOptions } from "../replica/engine/options.js";
 export type { StateCheck } from "../replica/engine/running.js";
+export { wouldHandBack } from "../replica/leadership/hands-back.js";
 export { Absences } from "../replica/members/absences.js";
 export type { OwnerRules } from "../replica/members/goals.js";
 export type { LeaderLease } from "../replica/members/leader-settings.js";

@@ -1,7 +1,9 @@
 // B4: a program that hangs gives up what it holds, although its replica goes on. The watchdog counts checks and not
 // time, so that a process which was paused as a whole does not seem to hang.
+
 import { every } from "../../../base/wait.js";
 import { nullIfBusy } from "../../../library/for-products/errors.js";
+import { wouldHandBack } from "../../../library/for-products/replicas.js";
 import { SqlTopic } from "../../../sql/writers/topics.js";
 import type { SharedState } from "../../border/shared-state.js";
 import type { PageReplica } from "../pages/machine.js";
@@ -68,11 +70,10 @@ export class ProgramWatchdog {
     const replica = this.#replica;
     this.#isHandingOver = true;
     try {
-      const { connected, ailingVoters = [] } = replica.status();
-      // A replica that ails would hand the leadership straight back (E10).
-      const ails = (peer: number): boolean =>
-        ailingVoters.some(({ id, ailment }) => id === peer && ailment !== "unfit");
-      const peers = connected.filter((id) => replica.voters.includes(id) && !ails(id));
+      const status = replica.status();
+      const peers = status.connected.filter(
+        (id) => replica.voters.includes(id) && !wouldHandBack(status, id),
+      );
       const answers = await Promise.all(
         peers.map(async (id) => ({ id, fitness: await this.#fitnessOf(id) })),
       );

@@ -107,3 +107,15 @@ test("an event loop that is blocked again and again does not make a disk slow, b
   log.syncMs = Number.POSITIVE_INFINITY;
   assert.equal(blockOften(), true);
 });
+
+test("short pauses of the process do not make it forget that the disk is slow", () => {
+  const log = new Watched();
+  log.syncMs = 300;
+  log.write(100);
+  log.pass(6 * T);
+  for (let i = 0; i < 20; i += 1) {
+    log.now += 200;
+    log.pass(350);
+    assert.equal(log.watch.isSlow, true);
+  }
+});

@@ -31,6 +31,9 @@ export class DiskWatch {
   /** The write that was in progress at the last check, and for how long this process has waited for it while it ran. */
   #watched: TimedWrite | null = null;
   #waitedMs = 0;
+  /** The last write that was judged, and the verdict on the last one that this process has not delayed itself. */
+  #judged: TimedWrite | null = null;
+  #wasSlow = false;
   #probedAt = Number.NEGATIVE_INFINITY;
   /** What the others had got chosen when a witness last tried its disk. */
   #triedUpTo: Slot = 0;
@@ -67,7 +70,8 @@ export class DiskWatch {
     this.#waitedMs = current !== null && current === this.#watched ? this.#waitedMs + elapsedMs : 0;
     this.#watched = current;
     const isLate = current !== null && this.#waitedMs > electionMs + current.bytes / SLOWEST_BYTES_PER_MS;
-    const wasSlow = last !== null && this.#isSlowWrite(last);
+    if (last !== null && last !== this.#judged) this.#judge(last);
+    const wasSlow = this.#wasSlow;
     this.#slowMs = wasSlow || isLate ? this.#slowMs + elapsedMs : 0;
     // An idle cluster writes nothing that could confirm the suspicion or end it.
     if (wasSlow && now >= this.#probedAt + electionMs) this.#probe(now);
@@ -87,9 +91,13 @@ export class DiskWatch {
     return heartbeatMs / 4;
   }
 
-  #isSlowWrite({ beganAt, endedAt, syncs, bytes }: TimedWrite): boolean {
+  #judge(write: TimedWrite): void {
+    const { beganAt, endedAt, syncs, bytes } = write;
     const maxMs = Math.max(1, syncs) * MAX_SYNC * this.#ports.electionMs + bytes / SLOWEST_BYTES_PER_MS;
-    return endedAt - beganAt > maxMs && beganAt >= this.#blockedAt;
+    this.#judged = write;
+    // A long write during which this process was blocked says nothing about the disk, so the last verdict stands.
+    if (endedAt - beganAt <= maxMs) this.#wasSlow = false;
+    else if (beganAt >= this.#blockedAt) this.#wasSlow = true;
   }
 
   /** Writes the promise again, which is the write that an election needs. A write in progress serves just as well. */

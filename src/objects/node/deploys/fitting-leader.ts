@@ -4,7 +4,7 @@
 
 import { MachineMismatch } from "../../../library/for-products/errors.js";
 import { stateBytes, stateIn } from "../../../library/for-products/machines.js";
-import { failsUnlessBusy, pause, waitUntil } from "../../../library/for-products/replicas.js";
+import { failsUnlessBusy, pause, waitUntil, wouldHandBack } from "../../../library/for-products/replicas.js";
 import { type Expectation, entryExpectedBy, type Fit, fitOf } from "../../machine/shapes.js";
 import { ObjectTopic } from "../../machine/topics.js";
 import type { Group } from "../group.js";
@@ -34,8 +34,7 @@ export async function keepLeaderFitting(group: Group): Promise<void> {
 function offerOf({ replica, objects }: Group): Offer {
   // It would hand the leadership straight back.
   const isFullAlone = replica.lackOfSpace !== null && !replica.isQuorumFull;
-  const ailing = (replica.status().ailingVoters ?? []).map(({ id }) => id);
-  const ailsAlone = ailing.includes(replica.options.id) && !ailing.includes(replica.leader);
+  const ailsAlone = wouldHandBack(replica.status(), replica.options.id);
   if (!replica.isReadable || replica.isClosing || isFullAlone || ailsAlone) return null;
   return new Map(
     Array.from(objects.ownEntries, ([name, { version, migrations }]) => [name, { version, migrations }]),
