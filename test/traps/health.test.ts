@@ -69,6 +69,16 @@ test("E9: a short silence changes nothing, and a long one does", () => {
   });
 });
 
+test("E9: the figure outlasts a leadership transfer, but not the lack of a leader", () => {
+  const cluster = led(3);
+  cluster.step(1, { kind: "transfer", to: 2 });
+  assert.deepEqual([cluster.leaders, figures(cluster)], [[], "111"]);
+  cluster.run(T);
+  cluster.island(1, 2);
+  cluster.run(2 * T);
+  assert.equal(figures(cluster).at(-1), "0");
+});
+
 test("E9: followers that cannot reach each other could not replace the leader", () => {
   const cluster = led(3);
   cluster.setLink(2, 3, "closed");

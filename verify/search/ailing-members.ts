@@ -55,7 +55,7 @@ export async function outlastAilment<Member>(
   { fault, sick, begin, cure }: LastingAilment<Member>,
 ): Promise<boolean> {
   await untilAllPromise(cluster, "steadyStatus: a sound cluster");
-  await checkSteadyStatus(cluster);
+  if (cluster.knowsHealth) await checkSteadyStatus(cluster);
   const processes = sick.map(cluster.processOf);
   await begin();
   await checkServes(cluster, "leaderWorks", fault, [() => cluster.useLeader()]);

@@ -115,11 +115,18 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
   if (!injects(`${fault}, on replica ${id}`)) return;
   let isOver = false;
   let writes = 0;
-  const write = (on: number): Promise<boolean> => {
+  const writeNow = (on: number): Promise<boolean> => {
     writes += 1;
     const body = `printf('%.*c', 3000, char(${65 + (writes % 26)}))`;
     const sql = `REPLACE INTO bulk SELECT i, ${body} FROM ${numbers(1 + dice.below(3))}`;
     return clients[world.ids.indexOf(on)]!.batch(servers.get(on)!.client, statementsIn(sql), true);
+  };
+  // The history tells transactions apart by their clients, so each client must wait for its last write.
+  const lastWrites = new Map<number, Promise<boolean>>();
+  const write = (on: number): Promise<boolean> => {
+    const next = lastWrites.get(on)?.then(() => writeNow(on)) ?? writeNow(on);
+    lastWrites.set(on, next);
+    return next;
   };
   const keepWriting = async (): Promise<void> => {
     for (; !isOver; await world.sleep(200)) await write(id);

@@ -114,14 +114,15 @@ function toleratedBy(membership: Membership, ailing: readonly AilingVoter[]): nu
 
 /**
  * The health of the cluster as any replica reports it. A follower takes it from the leader, but lowers the figure at
- * once if it loses a connection. Without a leader it promises nothing.
+ * once if it loses a connection. A survey holds for T, so a leadership transfer does not make the figure flap. After
+ * that, a replica without a leader promises nothing.
  */
 export function knownSurvey(p: PaxosState, now: number): HealthSurvey {
   if (p.isLeading) return takeSurvey(p, now);
-  if (!p.election.hearsLeader(now)) return { toleratedFailures: 0, ailing: [] };
-  const { survey, surveyBallot } = p.health;
+  const { survey, surveyAt } = p.health;
+  if (survey !== null && now - surveyAt < p.electionMs) {
+    return { ...survey, toleratedFailures: Math.min(survey.toleratedFailures, spareLinks(p)) };
+  }
   // While a cluster is being upgraded, its leader sends no survey.
-  if (survey === null || surveyBallot !== p.election.leaderBallot)
-    return { toleratedFailures: spareLinks(p), ailing: [] };
-  return { ...survey, toleratedFailures: Math.min(survey.toleratedFailures, spareLinks(p)) };
+  return { toleratedFailures: p.election.hearsLeader(now) ? spareLinks(p) : 0, ailing: [] };
 }

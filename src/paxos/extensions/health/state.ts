@@ -4,7 +4,7 @@
 // So each follower reports its health with its acknowledgements. The leader concludes how many more failures the
 // cluster can survive, and tells all replicas with its heartbeats (E9). An ailing leader lets a sound replica lead
 // (E10), and every transfer prefers a successor that is ready (E11). Only liveness depends on this.
-import { type Ballot, NO_BALLOT, type ReplicaId } from "../../terms/ballot.js";
+import type { ReplicaId } from "../../terms/ballot.js";
 import type { HealthReport, HealthSurvey, OwnHealth } from "../../terms/health.js";
 
 export class Health {
@@ -16,10 +16,15 @@ export class Health {
   ailingSince = 0;
   /** At the leader: the latest report of each follower at the current ballot. */
   reports = new Map<ReplicaId, HealthReport>();
-  /** At a follower: the latest survey that it has heard; null if there was none. */
+  /** The latest survey that this replica has heard from a leader, or has sent as one; null if there was none. */
   survey: HealthSurvey | null = null;
-  /** The ballot of the leader that has sent `survey`. A survey of an earlier leader says nothing. */
-  surveyBallot: Ballot = NO_BALLOT;
+  /** When that was. */
+  surveyAt = 0;
+
+  note(survey: HealthSurvey, now: number): void {
+    this.survey = survey;
+    this.surveyAt = now;
+  }
 
   copy(): Health {
     return Object.assign(new Health(), this, { reports: new Map(this.reports) });

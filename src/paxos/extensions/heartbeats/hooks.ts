@@ -30,6 +30,7 @@ export function noteCommitIndexSent(p: PaxosState): void {
 export function sendHeartbeat(p: PaxosState, now: number, out: Outbox): void {
   noteCommitIndexSent(p);
   const survey = p.health.sendsSurvey ? takeSurvey(p, now) : null;
+  if (survey !== null) p.health.note(survey, now);
   sendRound(p, p.heartbeats.begin(now, p.heartbeatMs), p.audience, survey, now, out);
 }
 

@@ -40,10 +40,7 @@ export function onHeartbeat(
   onCommitIndex(p, from, m, now, out);
   onDigests(p, m.digests, now, out);
   p.diskSpace.isQuorumFull = m.full;
-  if (m.survey !== undefined) {
-    p.health.survey = m.survey;
-    p.health.surveyBallot = m.ballot;
-  }
+  if (m.survey !== undefined) p.health.note(m.survey, now);
   // While this replica has granted a lease to another leader, it ignores this leader's values. It stays silent, so that
   // the leader counts on it neither as a voter nor as a successor (R3).
   if (isBarred(p, m.ballot, now)) return;
