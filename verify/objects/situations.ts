@@ -1,7 +1,7 @@
 // What a campaign must come across, or it has shown too little.
 
 import { ARCHIVE_SITUATIONS } from "../archive/situations.js";
-import { LASTING_FAULTS } from "../world/situations.js";
+import { isAilment, LASTING_FAULTS } from "../world/situations.js";
 
 const COMMON = [
   ...LASTING_FAULTS,
@@ -71,10 +71,7 @@ export const SITUATIONS = [
 
 export const SHARD_SITUATIONS = [
   // The search `shard-trials` has scenarios for these.
-  ...COMMON.filter(
-    (situation) =>
-      situation !== "a minority stays short of CPU" && situation !== "a minority's commands stay slow",
-  ),
+  ...COMMON.filter((situation) => situation !== "a minority stays short of CPU" && !isAilment(situation)),
   "a message arrives at another shard",
   "a message arrives twice at another shard",
   "a copy is sent a snapshot",

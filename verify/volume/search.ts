@@ -23,6 +23,7 @@ export const search: Search = {
     restores: { isSupervised: true, takesBackup: true },
     "broken-release": { isSupervised: true, lastTrial: "release" },
     death: { isSupervised: true, lastTrial: "death" },
+    "ailing-machine": { isSupervised: true, lastTrial: "ailing" },
     flaws: { isSupervised: true, hasFlaws: true },
     "unfit-owner": { isSupervised: true, lastTrial: "unfitOwner" },
     "unfit-standby": { isSupervised: true, lastTrial: "unfitStandby" },

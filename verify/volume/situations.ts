@@ -23,6 +23,7 @@ export const VOLUME_SITUATIONS = [
   "the gate holds back an answer for good",
   "one bad link restarts nothing",
   "a dead owner is replaced in time",
+  "the command runs on beside a machine that ails",
   "a broken release goes round the machines",
   "a switchover is refused",
   "a switchover moves the command and the leadership",

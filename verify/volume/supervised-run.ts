@@ -19,6 +19,7 @@ import type { Surroundings } from "../../src/volume/store/upgrade.js";
 import { untilMended } from "../database/machine-checks.js";
 import { injects, trace } from "../search/current-run.js";
 import { cutOff } from "../world/faults.js";
+import { outlastAilingMachine } from "./ailing-machine.js";
 import { saveBackup } from "./backups.js";
 import { DriftingClock } from "./drifting-clock.js";
 import { FlawedMachines, HEALTH_TIMEOUT_MS, type Supervised } from "./flawed-machines.js";
@@ -138,6 +139,7 @@ export class SupervisedRun {
     const trials = {
       badLink: () => this.#leavesAlone(),
       death: () => this.#failsOver(),
+      ailing: () => outlastAilingMachine(this.#supervised, FAILOVER_MS + this.#cleanupTimeoutMs + 2000),
       release: () => this.#outlivesRelease(),
       switchover: () => this.#switchesOver(),
       stopAll: () => this.#stopsTogether(),
