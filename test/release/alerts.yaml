@@ -135,7 +135,9 @@ tests:
         exp_alerts:
           - exp_labels: { job: synod, severity: critical }
             exp_annotations:
-              { summary: "synod stops if one more member fails. Start or replace those that are down, and repair those that the status names." }
+              {
+                summary: "synod stops if one more member fails. Start or replace those that are down, and repair those that the status names.",
+              }
 
   - interval: 1m
     input_series:
