@@ -11,6 +11,7 @@ export const TOP_PAGES = [
   "SECURITY.md",
   "CHANGELOG.md",
   "examples/README.md",
+  "src/paxos/README.md",
 ];
 
 /** @type {(path: string) => boolean} */

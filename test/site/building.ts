@@ -16,6 +16,7 @@ const PRODUCTS = [
 const SMALLEST = {
   "README.md": "# Home",
   "examples/README.md": "# Examples",
+  "src/paxos/README.md": "# Reading Multi-Paxos",
   "CONTRIBUTING.md": "# Contributing",
   "SECURITY.md": "# Security",
   "CHANGELOG.md": "# Changelog",

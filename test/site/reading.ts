@@ -21,6 +21,7 @@ const PAGES = [
   "SECURITY.md",
   "CHANGELOG.md",
   "examples/README.md",
+  "src/paxos/README.md",
   ...readdirSync(join(ROOT, "docs"), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".md"))
     .map((name) => `docs/${name}`),
