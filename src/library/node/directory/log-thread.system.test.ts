@@ -1,5 +1,6 @@
 // The log's thread does what the pool does, reports the same errors, and lives for as long as it is used.
 import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
@@ -44,6 +45,33 @@ test("its errors are those of the pool", async (t) => {
       { ...error, message: "" },
     ]);
   assert.deepEqual(await errorOf(thread), await errorOf(POOL_CALLS));
+});
+
+test("a short write that fails reports the error, and is not repeated", async (t) => {
+  const thread = await LogThread.join(DEVICE);
+  t.after(() => thread.leave());
+  const path = join(scratchFolder(), "read-only");
+  writeFileSync(path, "abc");
+  const descriptor = await settle<number>((done) => thread.open(path, "r", done));
+  await assert.rejects(
+    settle<number>((done) => thread.write(descriptor, Uint8Array.of(1), 0, done)),
+    { code: "EBADF", syscall: "write" },
+  );
+  assert.equal(await settle<number>((done) => thread.size(descriptor, done)), 3);
+  await settle((done) => thread.close(descriptor, done));
+});
+
+test("calls that are made at once happen in their order, and each gets its own reply", async (t) => {
+  const thread = await LogThread.join(DEVICE);
+  t.after(() => thread.leave());
+  const path = join(scratchFolder(), "file");
+  const descriptor = await settle<number>((done) => thread.open(path, "w", done));
+  const write = (text: string): Promise<number> =>
+    settle((done) => thread.write(descriptor, Buffer.from(text), 0, done));
+  assert.deepEqual(await Promise.all(["aaaa", "bbb", "", "cc", "d"].map(write)), [4, 3, 0, 2, 1]);
+  assert.equal(await write(""), 0);
+  await settle((done) => thread.close(descriptor, done));
+  assert.equal(readFileSync(path, "utf8"), "dcba");
 });
 
 test("replicas share it, and it ends after the last of them and the last open file", async () => {

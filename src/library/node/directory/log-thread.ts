@@ -4,45 +4,10 @@
 import { once } from "node:events";
 import { Worker } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
-import { type Done, FILE_MODE, type FileCalls } from "./file-calls.js";
+import type { Done, FileCalls } from "./file-calls.js";
 import { checkDescriptorsForThread } from "./free-descriptors.js";
+import { PROGRAM, type Reply, type Request, shareMemory } from "./log-thread-program.js";
 
-/**
- * The program is text, because an application that is bundled has no file of ours to start. It answers in the order
- * of the requests. It returns every buffer, since it would seldom collect garbage. Cloning an error loses its code.
- */
-const PROGRAM = `
-const fs = require("node:fs");
-const { parentPort } = require("node:worker_threads");
-const calls = {
-  open: (path, flags) => fs.openSync(path, flags, ${FILE_MODE}),
-  size: (descriptor) => fs.fstatSync(descriptor).size,
-  read: (descriptor, at, buffer, length) => fs.readSync(descriptor, new Uint8Array(buffer), 0, length, at),
-  write: (descriptor, at, buffer, length) => fs.writeSync(descriptor, new Uint8Array(buffer), 0, length, at),
-  fdatasync: (descriptor) => fs.fdatasyncSync(descriptor),
-  fsync: (descriptor) => fs.fsyncSync(descriptor),
-  close: (descriptor) => fs.closeSync(descriptor),
-};
-parentPort.on("message", ([name, file, argument, buffer, length]) => {
-  let reply;
-  try {
-    reply = [null, calls[name](file, argument, buffer, length), buffer];
-  } catch ({ message, code, errno, syscall, path }) {
-    reply = [{ message, code, errno, syscall, path }, 0, buffer];
-  }
-  parentPort.postMessage(reply, buffer && [buffer]);
-});
-parentPort.postMessage("ready");
-`;
-
-type Request = readonly [
-  name: keyof FileCalls,
-  file: string | number,
-  argument?: string | number,
-  buffer?: ArrayBuffer,
-  length?: number,
-];
-type Reply = readonly [failure: { readonly message: string } | null, value: number, buffer?: ArrayBuffer];
 type Answered = (error: Error | null, value: number, buffer?: ArrayBuffer) => void;
 
 /** Small buffers are used again. Filling one segment with zeros would otherwise leave 16 MB of garbage. */
@@ -64,6 +29,7 @@ export class LogThread implements FileCalls {
   /** The calls that have not been answered, oldest first. */
   readonly #calls: Answered[] = [];
   readonly #spares: ArrayBuffer[] = [];
+  readonly #shared = shareMemory(SPARE_BYTES);
   #replicas = 0;
   /** The replicas, the open files and the unanswered calls. */
   #users = 0;
@@ -76,6 +42,7 @@ export class LogThread implements FileCalls {
     this.#worker = new Worker(PROGRAM, {
       eval: true,
       name: "synod-log",
+      workerData: this.#shared,
       // The application's loaders and preloaded modules have nothing to do here.
       execArgv: [],
       env: {},
@@ -89,7 +56,10 @@ export class LogThread implements FileCalls {
     const first = Promise.race([once(this.#worker, "message"), once(this.#worker, "exit")]);
     this.#started = first.then(() => {
       if (this.#ended !== null) throw this.#ended;
-      this.#worker.on("message", (reply: Reply) => this.#onReply(reply));
+      this.#worker.on("message", (reply: Reply | number) => {
+        if (typeof reply === "number") this.#onReply(null, reply);
+        else this.#onReply(...reply);
+      });
       this.#worker.unref();
     });
   }
@@ -140,6 +110,16 @@ export class LogThread implements FileCalls {
   }
 
   write(descriptor: number, bytes: Uint8Array, position: number, done: Done<number>): void {
+    const isIdle = this.#calls.length === 0 && this.#ended === null;
+    if (isIdle && bytes.length > 0 && bytes.length <= this.#shared.bytes.length) {
+      const { write } = this.#shared;
+      write[0] = descriptor;
+      write[1] = position;
+      write[2] = bytes.length;
+      this.#shared.bytes.set(bytes);
+      this.#wake(done);
+      return;
+    }
     const buffer = this.#bufferFor(bytes);
     new Uint8Array(buffer).set(bytes);
     this.#call(["write", descriptor, position, buffer, bytes.length], done);
@@ -174,12 +154,19 @@ export class LogThread implements FileCalls {
     }
     const buffer = request[3];
     this.#worker.postMessage(request, buffer && [buffer]);
+    this.#wake(answered);
+  }
+
+  /** Tells the thread that there is one more request. */
+  #wake(answered: Answered): void {
+    Atomics.add(this.#shared.requests, 0, 1);
+    Atomics.notify(this.#shared.requests, 0);
     this.#users += 1;
     // As in the pool, only a call in progress keeps the process alive.
     if (this.#calls.push(answered) === 1) this.#worker.ref();
   }
 
-  #onReply([failure, value, buffer]: Reply): void {
+  #onReply(failure: Reply[0], value: number, buffer?: ArrayBuffer): void {
     if (this.#ended !== null) return;
     const answered = this.#calls.shift()!;
     if (this.#calls.length === 0) this.#worker.unref();
