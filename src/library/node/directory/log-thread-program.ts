@@ -17,8 +17,8 @@ export type Reply = readonly [
 ];
 
 /**
- * A request is usually a message. That would add a tenth to the time of a lone commit, so a short write that is the only
- * request is passed in this memory instead, and its reply is just the number of bytes written.
+ * A request is usually a message. Messages would add a tenth to the time of a lone commit, so a short write that is the
+ * only request is passed in this memory instead, and its reply is just the number of bytes written.
  */
 export interface SharedMemory {
   /** One number, on which the thread sleeps: how many requests of either kind have been made. */

@@ -5,7 +5,6 @@ import { type Genesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
-import { type Ailment, canVoteWith, type OwnHealth } from "../../../paxos/terms/health.js";
 import type { LeaseTerms } from "../../../paxos/terms/lease-terms.js";
 import { holdersOf, spareVoters } from "../../../paxos/terms/membership.js";
 import type { Message } from "../../../paxos/terms/message.js";
@@ -15,12 +14,12 @@ import { SEGMENT_BYTES } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import { Topic } from "../calls/questions.js";
 import { Congestion, type CongestionPorts } from "../health/congestion.js";
-import { DiskWatch } from "../health/disk-watch.js";
 import { Divergence } from "../health/divergence.js";
 import { admitted } from "../health/growth.js";
 import { KeptState } from "../health/kept-state.js";
 import { KnownPast } from "../health/known-past.js";
 import { Lag } from "../health/lag.js";
+import { OwnHealthWatch } from "../health/own-health.js";
 import { Standstill } from "../health/standstill.js";
 import { PreferredLeader } from "../leadership/preferred-leader.js";
 import { SlowPeers } from "../leadership/slow-peers.js";
@@ -60,7 +59,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #logServer: LogServer;
   readonly #recall: LogRecall;
   readonly #standstill: Standstill;
-  readonly #diskWatch: DiskWatch;
+  readonly #health: OwnHealthWatch;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
   readonly slowPeers: SlowPeers;
@@ -87,21 +86,19 @@ export class Running<C, R, Q, A> implements Phase<C> {
   #isLeaving = false;
   /** What the core was told last. */
   #lease: LeaseTerms | undefined;
-  #health: OwnHealth = { ailment: null, hasBacklog: false };
 
   /** The order matters: a part may use earlier ones at once, and the subscribers of the path are called in turn. */
   constructor(joined: Joining<C, R, Q, A>) {
     const { opened } = joined;
     const { witness } = opened.held;
-    const { heartbeatMs, electionMs } = joined.context.options;
     this.#joined = joined;
     this.genesis = opened.bootstrap.genesis!;
     this.#firstRoster = firstRoster(this.genesis);
     this.#core = makeCore(joined);
     this.#standstill = this.#makeStandstill();
-    this.#diskWatch = new DiskWatch({ heartbeatMs, electionMs, log: opened.wal });
     this.congestion = new Congestion(this.#links);
     this.lag = this.#makeLag();
+    this.#health = this.#makeHealthWatch();
     this.upgrade = this.#makeUpgradeGate();
     this.#path = this.#makePath();
     this.#followExecution();
@@ -178,26 +175,19 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.lag.follow(executor.appliedUpTo, this.#core.heardUpTo + Number(isPaused));
   }
 
-  /** Tells the core when this replica's health has changed. The core itself knows of a full disk and a fence (E9). */
-  #followHealth(): void {
-    const { clock, electionMs } = this.#joined.context.options;
-    const now = clock.now();
-    if (this.isWitness) this.#diskWatch.tryUnusedDisk(this.#core.heardUpTo, now);
-    this.#diskWatch.check(now);
-    const ailment = this.#ailment;
-    const hasBacklog = !this.isWitness && this.lag.ms > electionMs;
-    if (ailment === this.#health.ailment && hasBacklog === this.#health.hasBacklog) return;
-    this.#health = { ailment, hasBacklog };
-    this.#path.post({ kind: "health", health: this.#health });
-  }
-
-  get #ailment(): Ailment | null {
-    // A log that waits for a descriptor looks like one whose disk hangs.
-    if (this.#joined.opened.space.waitsForDescriptors) return "noDescriptors";
-    if (this.#diskWatch.isSlow) return "slowDisk";
-    if (this.#fence !== null || this.#joined.lostData.rebuildingUpTo > 0) return "badState";
-    if (this.lag.reason !== null) return "farBehind";
-    return this.canTakeOver() ? null : "unfit";
+  #makeHealthWatch(): OwnHealthWatch {
+    const { context, opened, lostData } = this.#joined;
+    return new OwnHealthWatch({
+      heartbeatMs: context.options.heartbeatMs,
+      electionMs: context.options.electionMs,
+      log: opened.wal,
+      space: opened.space,
+      isWitness: opened.held.witness !== undefined,
+      lag: this.lag,
+      hasBadState: () => this.#fence !== null || lostData.rebuildingUpTo > 0,
+      canTakeOver: () => this.canTakeOver(),
+      onChange: (health) => this.#path.post({ kind: "health", health }),
+    });
   }
 
   #makeUpgradeGate(): UpgradeGate {
@@ -231,7 +221,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onStep: () => {
         this.#standstill.check();
         this.#followLag();
-        this.#followHealth();
+        this.#health.follow(this.#core.heardUpTo, clock.now());
         this.#recall.follow(this.#core.chosenUpTo);
         if (executor.digestAtRest()) clock.soon(() => this.#path.execute());
         timer.rearm();
@@ -611,7 +601,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   get #isFitToLead(): boolean {
     const { peers, opened } = this.#joined;
     const isConnected = peers.toleratedFailures >= 0 && peers.linked.includes(this.leader);
-    const canWrite = !opened.space.isFull && canVoteWith(this.#health.ailment);
+    const canWrite = !opened.space.isFull && this.#health.canVote;
     return isConnected && this.unsoundReason === null && canWrite && !this.#isLeaving;
   }
 
@@ -720,7 +710,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   get diskWaitMs(): number {
-    return this.#diskWatch.waitMs;
+    return this.#health.diskWaitMs;
   }
 
   get incarnation(): number {

@@ -1,7 +1,8 @@
-// Notices that the disk of the log hangs, or is too slow for an election (E9). A promise takes two syncs, perhaps after
-// a third that is under way, and must reach the candidate within T. One slow write proves nothing, so the disk counts
-// as slow only after it has done no quick write for a while. Nor does a write count against the disk if this process
-// was paused or busy meanwhile.
+// Notices that the disk of the log hangs, or is too slow for an election (E9). A promise must reach the candidate
+// within T. It takes two syncs, and may first have to wait for another one. One slow write proves nothing, so the disk
+// counts as slow only after it has done no quick write for a while. Nor does a write count against the disk if this
+// process was paused or busy meanwhile.
+import { SLOWEST_BYTES_PER_MS } from "../../../paxos/extensions/flow-control/retransmit-timeout.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { TimedWrite, WritePace } from "../../wal/write-pace.js";
 
@@ -9,8 +10,6 @@ import type { TimedWrite, WritePace } from "../../wal/write-pace.js";
 const MAX_SYNC = 0.25;
 /** In units of T: how long the disk must have been slow without a break. */
 const MAX_SLOW = 4;
-/** A long batch may take this much longer, so that a busy disk does not count as slow. */
-const SLOWEST_BYTES_PER_MS = 1000;
 
 /** In units of T: how often a witness tries its disk while the others are writing. */
 const WITNESS_PROBE_INTERVAL = 2;
@@ -31,8 +30,9 @@ export class DiskWatch {
   /** The write that was in progress at the last check, and for how long this process has waited for it while it ran. */
   #watched: TimedWrite | null = null;
   #waitedMs = 0;
-  /** The last write that was judged, and the verdict on the last one that this process has not delayed itself. */
+  /** The last write that was judged. */
   #judged: TimedWrite | null = null;
+  /** The latest verdict on the disk. */
   #wasSlow = false;
   #probedAt = Number.NEGATIVE_INFINITY;
   /** What the others had got chosen when a witness last tried its disk. */
@@ -93,6 +93,7 @@ export class DiskWatch {
 
   #judge(write: TimedWrite): void {
     const { beganAt, endedAt, syncs, bytes } = write;
+    // A long batch may take longer, so that a busy disk does not count as slow.
     const maxMs = Math.max(1, syncs) * MAX_SYNC * this.#ports.electionMs + bytes / SLOWEST_BYTES_PER_MS;
     this.#judged = write;
     // A long write during which this process was blocked says nothing about the disk, so the last verdict stands.
