@@ -2,5 +2,5 @@
 import { testShortages } from "./shortages.js";
 
 testShortages("objects", ["pool", "descriptors", "start"]);
-testShortages("shards", ["pool", "descriptors"]);
+testShortages("shards", ["pool", "descriptors", "start"]);
 testShortages("commands", ["pool", "descriptors", "start"]);

@@ -112,6 +112,13 @@ function takeDescriptors(): () => void {
 }
 
 const start = await PRODUCTS[product]!();
+if (shortage === "refusal") {
+  const free = takeDescriptors();
+  const refused = start().replica;
+  refused.on("fault", () => {});
+  await assert.rejects(refused.ready(), /too many files and sockets are open: .* open the database again/);
+  free();
+}
 const freeAtStart = shortage === "start" ? takeDescriptors() : null;
 const { replica, prepare, add, count } = start();
 replica.on("fault", ({ text }) => assert.doesNotMatch(text, /has stopped/));

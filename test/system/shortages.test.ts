@@ -2,4 +2,4 @@
 import { testShortages } from "./shortages.js";
 
 testShortages("machine", ["pool", "descriptors", "start"]);
-testShortages("database", ["pool", "descriptors"]);
+testShortages("database", ["pool", "descriptors", "refusal"]);

@@ -11,6 +11,7 @@ const CLAIMS = {
   pool: "commits finish while the application fills the thread pool",
   descriptors: "a replica waits while the application has all descriptors, and then goes on",
   start: "a start waits for descriptors",
+  refusal: "a start without descriptors is refused, and succeeds later",
 };
 
 export function testShortages(product: string, shortages: readonly (keyof typeof CLAIMS)[]): void {

@@ -1,6 +1,7 @@
 // Starts and ends the threads of replicas. B5: a thread keeps the process alive only while an open database needs that.
 import { getDefaultResultOrder } from "node:dns";
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from "node:worker_threads";
+import { lacksDescriptors } from "../../base/no-descriptors.js";
 import { deleteLeftoversOf, isClusterWorker } from "../../library/for-products/files.js";
 import { clearTimeout, setTimeout, type Timer } from "../../runtime/timers.js";
 import { IN_MEMORY, type Setup, type StartMessage, type ThreadData } from "../border/setup.js";
@@ -12,6 +13,11 @@ const LINGER_MS = 5000;
 
 /** Node.js would parse the text of a worker several times, to find out what kind of module it is. */
 const BOOTSTRAP = `require("node:vm").compileFunction(require("node:worker_threads").workerData.source, ["require"], { filename: "synod-replica-thread.js" })(require);`;
+
+/** The start cannot wait, because a synchronous connection would block the thread that is to free a descriptor. */
+const NO_DESCRIPTORS_TO_START =
+  "the thread of the database cannot start, because too many files and sockets are open: close some, or raise the " +
+  "limit (ulimit -n, or LimitNOFILE with systemd), and open the database again";
 
 /** All databases in memory share it. */
 let threadInMemory: ReplicaThread | undefined;
@@ -70,7 +76,7 @@ class ReplicaThread {
     let failure: Error | undefined;
     this.#worker.on("error", (thrown) => {
       this.isUsable = false;
-      failure ??= thrown;
+      failure ??= lacksDescriptors(thrown) ? new Error(NO_DESCRIPTORS_TO_START, { cause: thrown }) : thrown;
     });
     // Only now are its files and sockets closed, so that the directory can be opened again.
     this.#worker.on("exit", (status) => {
