@@ -5,7 +5,7 @@ import { Random } from "../../../src/base/random.js";
 import { Client } from "../world/client.js";
 import { World } from "../world/world.js";
 import { type AilingCase, ailingMember, drawAilingCase } from "./ailing-member.js";
-import { setUp } from "./sick-member.js";
+import { formCluster } from "./sick-member.js";
 
 const CASES = 25;
 const drain = () => new Promise<void>((resolve) => setImmediate(resolve));
@@ -41,7 +41,7 @@ for (const [name, fits] of Object.entries(KINDS)) {
 /** A cluster of three, in which `writeFor` lets time pass with steady writes at the first leader. */
 async function threeReplicas(seed: number) {
   const world = new World({ seed, drain, replicas: 3, keepsPast: false, isUpgraded: false });
-  const leader = (await setUp(world, { leaseMs: 0, role: "leader" }))!;
+  const leader = (await formCluster(world, { leaseMs: 0, role: "leader" }))!;
   const hosts = [...world.hosts.values()];
   let clients = 0;
   const writeFor = async (ms: number): Promise<void> => {

@@ -10,7 +10,7 @@ import { checkMajorityServes } from "../../search/majority-serves.js";
 import { InvariantBroken } from "../observer/ghost.js";
 import { Client } from "../world/client.js";
 import type { Host } from "../world/host.js";
-import { World, type WorldOptions } from "../world/world.js";
+import type { World, WorldOptions } from "../world/world.js";
 import { type Case, drawCase, setUp } from "./sick-member.js";
 
 const EVERY = 8;
@@ -74,14 +74,8 @@ export async function ailingMember(
   options: Omit<WorldOptions, "replicas">,
   drawn: AilingCase,
 ): Promise<World> {
-  const { replicas, hasWitness } = drawn;
-  const witness = hasWitness ? replicas : undefined;
-  const world = new World({ ...options, replicas, witness, keepsPast: false, isUpgraded: false });
-  const sick = await setUp(world, drawn);
-  if (sick === null) {
-    world.violate(new InvariantBroken(`progress: no cluster is set up for ${JSON.stringify(drawn)}`));
-    return world;
-  }
+  const { world, sick } = await setUp(options, drawn);
+  if (sick === null) return world;
   world.reach(`a member ${drawn.ailment}`);
   let isOver = false;
   play(world, sick, drawn)

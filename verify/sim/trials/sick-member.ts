@@ -108,14 +108,9 @@ export async function outlastSickness(world: World): Promise<void> {
 }
 
 export async function sickMember(options: Omit<WorldOptions, "replicas">, drawn: Case): Promise<World> {
-  const { replicas, hasWitness, leaseMs } = drawn;
-  const witness = hasWitness ? replicas : undefined;
-  const world = new World({ ...options, replicas, witness, keepsPast: false, isUpgraded: false });
-  const sick = await setUp(world, drawn);
-  if (sick === null) {
-    world.violate(new InvariantBroken(`progress: no cluster is set up for ${JSON.stringify(drawn)}`));
-    return world;
-  }
+  const { leaseMs } = drawn;
+  const { world, sick } = await setUp(options, drawn);
+  if (sick === null) return world;
   world.reach(`a member ${drawn.sickness}`);
   attackForever(world, sick, drawn);
   const healthy = [...world.hosts.values()].filter((host) => host !== sick && !host.isWitness);
@@ -135,8 +130,22 @@ export async function sickMember(options: Omit<WorldOptions, "replicas">, drawn:
   return world;
 }
 
-/** Returns the member that is to fall sick; null if the cluster does not get that far. */
+/** Forms a cluster. `sick` is the member that is to fall sick; null, with a violation, if none can be chosen. */
 export async function setUp(
+  options: Omit<WorldOptions, "replicas">,
+  drawn: Pick<Case, "replicas" | "hasWitness" | "leaseMs" | "role">,
+): Promise<{ readonly world: World; readonly sick: Host | null }> {
+  const { replicas, hasWitness } = drawn;
+  const witness = hasWitness ? replicas : undefined;
+  const world = new World({ ...options, replicas, witness, keepsPast: false, isUpgraded: false });
+  const sick = await formCluster(world, drawn);
+  if (sick === null)
+    world.violate(new InvariantBroken(`progress: no cluster is set up for ${JSON.stringify(drawn)}`));
+  return { world, sick };
+}
+
+/** Returns the member that is to fall sick; null if the cluster does not get that far. */
+export async function formCluster(
   world: World,
   { leaseMs, role }: Pick<Case, "leaseMs" | "role">,
 ): Promise<Host | null> {
