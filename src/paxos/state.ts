@@ -189,7 +189,9 @@ export class PaxosState {
     return this.otherVoters;
   }
 
-  /** `others`, and whoever else is connected: learners, and replicas that may not know yet that they were removed. */
+  /**
+   * `others`, and all other connected replicas: learners, and replicas that may not know yet that they were removed.
+   */
   get audience(): readonly ReplicaId[] {
     const { others } = this;
     let audience = others;

@@ -55,8 +55,9 @@ export interface ReplicaStatus {
   /** The disk is full: commands that could make the state larger are rejected until there is space. */
   readonly isOutOfSpace: boolean;
   /**
-   * How many more voting replicas may fail now, whichever they are, without stopping the cluster. It does not count on
-   * those in `ailingVoters`. Followers have it from the leader, and it is 0 while no leader is heard.
+   * How many more voting replicas may fail now, whichever they are, without stopping the cluster. It allows for the
+   * ailments in `ailingVoters`. Followers have it from the leader, and it is 0 once no leader has been heard for an
+   * election timeout.
    */
   readonly toleratedFailures: number;
   /** Present while the leader knows of voting replicas that cannot do their part, each with the reason. */

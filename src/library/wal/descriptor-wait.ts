@@ -1,5 +1,5 @@
-// What a replica does when no file descriptor is free (D7): whoever opens a file waits, and tries again. This is not a
-// failed write, since an open that fails has changed nothing.
+// What a replica does when no file descriptor is free (D7): the task that needs a file waits, and tries again. This is
+// not a failed write, since an open that fails has changed nothing.
 import type { Timers } from "../../base/clock.js";
 import {
   lacksDescriptors,

@@ -1,4 +1,4 @@
-// How long the log's writes take, for whoever has to judge its disk.
+// Records how long the log's writes take, so that the replica can tell a slow disk.
 
 export interface TimedWrite {
   readonly beganAt: number;

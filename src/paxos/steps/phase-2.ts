@@ -34,10 +34,10 @@ export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
 }
 
 /**
- * Completes the slots that earlier leaders have left open, up to the last slot that any promise reports (P3). In a slot
- * with votes, the leader proposes the value of the highest vote again, because it may be chosen. A slot that a quorum
- * covers without reporting a vote is a gap. Later slots cannot be executed before it, so the leader fills it with a
- * no-op (S7).
+ * Completes the slots that earlier leaders have left open, up to the highest slot in the promises (P3). In a slot with
+ * votes, the leader proposes the value of the highest vote again, because it may be chosen. A slot that a quorum covers
+ * without reporting a vote is a gap. Later slots cannot be executed before it, so the leader fills it with a no-op
+ * (S7).
  */
 function recover(p: PaxosState, proposals: Proposal[], now: number, out: Outbox): void {
   const { learner, proposer, memberships } = p;

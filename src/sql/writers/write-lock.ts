@@ -163,7 +163,7 @@ export class WriteLock {
 
   get #holdsOthersUp(): boolean {
     const { lagMs, diskWaitMs, lackOfSpace } = this.#replica;
-    // A holder whose disk hangs shows no lag, because nobody else can write, and so nothing is left to execute.
+    // If the holder's disk hangs, its lag stays 0: no other replica can write, so it has nothing to execute.
     const delayMs = Math.max(lagMs, diskWaitMs);
     const isMigrating = this.#options.isMigrating() && lackOfSpace === null;
     return this.#isWanted && delayMs > (isMigrating ? MAX_LAG_TO_MIGRATE_MS : MAX_LAG_TO_HOLD_MS);

@@ -55,7 +55,10 @@ export async function openStorage<C, R, Q, A>(
   }
 }
 
-/** Without a thread of its own, the log still works in the pool. A lack of descriptors passes, so it is no reason. */
+/**
+ * Without a thread of its own, the log still works in the pool. A lack of descriptors is temporary, so the caller waits
+ * for it to end instead.
+ */
 async function joinLogThread(path: string, tell: (fault: string) => void): Promise<LogThread | undefined> {
   const { dev } = await stat(path);
   try {

@@ -218,8 +218,8 @@ export class ProgressTracker {
   }
 
   /**
-   * Whether a quorum has room for `length` bytes. So one slow disk delays nobody, unless it is the leader's own and too
-   * much is waiting for it (P7).
+   * Whether a quorum has room for `length` bytes. So one slow disk does not delay commits, unless it is the leader's
+   * own and too much is waiting for it (P7).
    */
   keepUp(membership: Membership, length: number): boolean {
     if (this.own.isFull) return false;

@@ -2,9 +2,9 @@
 // behind the values, and the followers replace a healthy leader. And nobody would send a lost `accept` again, so its
 // slot would hold up all later ones.
 //
-// The leader therefore tracks what is in flight to each voter (`progress.ts`), sends only what there is room for, and
-// sends again what was lost. If a proposal is still not chosen, the leader tries a new ballot, and then lets another
-// replica lead (P7).
+// The leader therefore tracks what is in flight to each voter (`progress.ts`), sends a voter no more than it can take,
+// and sends again what was lost. If a proposal is still not chosen, the leader tries a new ballot, and then lets
+// another replica lead (P7).
 import type { Slot } from "../../terms/ballot.js";
 
 /** What outlasts a ballot, unlike the progress of the voters: above all, what was done about late proposals. */

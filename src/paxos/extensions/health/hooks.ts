@@ -50,8 +50,8 @@ function isSilent(p: PaxosState, replica: ReplicaId, now: number): boolean {
 /** At the leader: whether `replica` could begin the work of a leader at once (E11). */
 export function isReady(p: PaxosState, replica: ReplicaId, now: number): boolean {
   const ailment = ailmentOf(p, replica, now);
-  // What makes a replica unfit for a product's own role, such as owning a volume, does not concern its leading.
   const health = replica === p.self ? p.health.own : p.health.reports.get(replica);
+  // A replica that is unfit for a product's own role, such as owning a volume, can still lead.
   return (ailment === null || ailment === "unfit") && health?.hasBacklog !== true;
 }
 

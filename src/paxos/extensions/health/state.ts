@@ -3,7 +3,7 @@
 //
 // So each follower reports its health with its acknowledgements. The leader concludes how many more failures the
 // cluster can survive, and tells all replicas with its heartbeats (E9). An ailing leader lets a sound replica lead
-// (E10), and every transfer prefers a successor that is ready (E11). Only liveness depends on this.
+// (E10), and a leader that chooses its successor prefers one that is ready (E11). Only liveness depends on this.
 import type { ReplicaId } from "../../terms/ballot.js";
 import type { HealthReport, HealthSurvey, OwnHealth } from "../../terms/health.js";
 

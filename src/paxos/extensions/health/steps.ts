@@ -31,7 +31,8 @@ export function watchLeader(p: PaxosState, now: number, out: Outbox): void {
   if (ailment === null || !p.isLeading || now - p.proposer.startedAt < MIN_TENURE * p.electionMs) return;
   const reason = REASONS[ailment];
   if (reason === undefined) return;
-  // A replica with a backlog is better than a leader that cannot write, but no better than one that is behind.
+  // If this leader cannot write, even a successor with a backlog helps. If it is only behind, the successor must be
+  // ready.
   const successors = soundQuorum(p, now).filter((voter) => ailment !== "farBehind" || isReady(p, voter, now));
   if (!transferToBest(p, successors, now, out)) return;
   out.notices.push({ kind: "alarm", text: `${reason}; another voter takes over the leadership` });

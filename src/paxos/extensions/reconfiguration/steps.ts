@@ -36,8 +36,8 @@ export function prepareNewVoters(p: PaxosState, now: number, out: Outbox): void 
 }
 
 /**
- * Reports once that the newest membership is settled: enough of its voters have all earlier slots on disk. A leader
- * that is no longer a voter has led until now, and transfers its leadership to one of them (V3).
+ * Reports once that the newest membership is settled: enough of its voters have all earlier slots on disk. If the
+ * change has removed the leader, it now transfers its leadership to one of those voters (V3).
  */
 export function watch(p: PaxosState, now: number, out: Outbox): void {
   const { memberships, learner } = p;
