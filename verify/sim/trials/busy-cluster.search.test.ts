@@ -16,6 +16,11 @@ for (const bottleneck of Object.keys(BOTTLENECKS) as Bottleneck[]) {
   });
 }
 
+test("a leader whose disk is busy stays, although the equally busy disks of the others were quicker once", async () => {
+  const { violation } = await busyCluster({ seed: 99, drain }, "disks");
+  assert.equal(violation?.message, undefined);
+});
+
 test("a leader that dies while it sends a long command is replaced", async () => {
   const timing = { requestTimeoutMs: 60_000, segmentBytes: 1 << 20, tailBytes: 64 << 20 };
   const world = new World({ seed: 1, drain, replicas: 3, ...timing });

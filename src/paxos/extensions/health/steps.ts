@@ -40,7 +40,8 @@ export function watchLeader(p: PaxosState, now: number, out: Outbox): void {
 
 /** A new leader would not help if all replicas ail alike, so the others must have shown that they do not. */
 function soundQuorum(p: PaxosState, now: number): ReplicaId[] {
+  if (now - p.health.ailingSince < REPORT_DELAY * p.electionMs) return [];
   const { own } = p.flows;
   if (own.age(now) > MAX_WRITE * p.electionMs) return quorumWithSlot(p, own.parcels[0]!.slot, now);
-  return now - p.health.ailingSince < REPORT_DELAY * p.electionMs ? [] : quorumWithReports(p, now);
+  return quorumWithReports(p, now);
 }
