@@ -72,6 +72,8 @@ const REPLICA: Record<keyof ReplicaSizes, Span> = {
   catchUpBytes: [1_000, 2_000, 8_000],
   catchUpEntries: [16, 32, 128],
   recentBytes: IN_MEMORY,
+  maxVotes: COUNT,
+  maxVoteBytes: BYTES,
   pieceBytes: [2_000, 4_000, 16_000],
   queuedBytes: IN_MEMORY,
   replayBytes: BYTES,

@@ -99,6 +99,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       return;
     case "abandon":
       p.forwarding.drop(event.number);
+      p.proposer.dequeue(p.self, p.forwarding.incarnation, event.number);
       return;
     case "read":
       p.reads.add(event.id);

@@ -3,7 +3,8 @@
 // section 3. README.md in this folder says where to begin reading.
 import { describeState, digestState } from "./describe.js";
 import { onEvent } from "./dispatch.js";
-import { healthRank, knownSurvey } from "./extensions/health/hooks.js";
+import { declinesVotes } from "./extensions/flow-control/hooks.js";
+import { healthRank, knownPositions, knownSurvey } from "./extensions/health/hooks.js";
 import { isBarred } from "./extensions/leases/hooks.js";
 import { holdsLease } from "./extensions/leases/steps.js";
 import { syncedUpTo } from "./extensions/reconfiguration/steps.js";
@@ -11,7 +12,7 @@ import { PaxosState } from "./legacy/state.js";
 import type { PaxosOptions } from "./state.js";
 import type { Ballot, ReplicaId, Slot } from "./terms/ballot.js";
 import type { Event } from "./terms/event.js";
-import type { HealthSurvey } from "./terms/health.js";
+import type { HealthSurvey, SyncedPosition } from "./terms/health.js";
 import type { Memberships } from "./terms/membership.js";
 import type { Outbox } from "./terms/outbox.js";
 import { deadlineOf, endTurn } from "./turn.js";
@@ -116,6 +117,16 @@ export class Paxos {
   knowsToBeUnready(replica: ReplicaId, now: number): boolean {
     const { state } = this;
     return this.isLeading && healthRank(state, replica, now) < healthRank(state, state.self, now);
+  }
+
+  /** Whether this replica has so many votes after a gap that it declines more until it has caught up (P9). */
+  get declinesVotes(): boolean {
+    return declinesVotes(this.state);
+  }
+
+  /** How far the other connected replicas with a state have got, according to the leader. They need the log (L6). */
+  get positions(): readonly SyncedPosition[] {
+    return knownPositions(this.state);
   }
 
   /** How many more failures the cluster can survive, and which voters ail, according to the leader (E9). */

@@ -27,8 +27,8 @@ test("a copy is equal to its original, and has its own instance of every class, 
     const copy = cluster.core(id).copy().state;
     assert.deepEqual(copy, state);
     assert.deepEqual(sharedObjects(state, copy, "state"), []);
-    const forgetful = Object.assign(copy, { witness: state.witness });
-    assert.deepEqual(sharedObjects(state, forgetful, "state"), ["state.witness"]);
+    const forgetful = Object.assign(copy, { snapshots: state.snapshots });
+    assert.deepEqual(sharedObjects(state, forgetful, "state"), ["state.snapshots"]);
   }
 });
 

@@ -14,7 +14,6 @@ import { OWN_READ, ReadIndexes } from "./extensions/reads/state.js";
 import { Reconfiguration } from "./extensions/reconfiguration/state.js";
 import { Snapshots } from "./extensions/snapshots/state.js";
 import { Stalls } from "./extensions/stalls/state.js";
-import { Witness } from "./extensions/witness/state.js";
 import { Acceptor } from "./roles/acceptor.js";
 import { CatchUp } from "./roles/catch-up.js";
 import { Durability } from "./roles/durability.js";
@@ -110,8 +109,6 @@ export class PaxosState {
   readonly reconfiguration: Reconfiguration;
   /** Whether this replica waits for a snapshot. */
   readonly snapshots: Snapshots;
-  /** At the leader: whether the witness gets values. */
-  readonly witness: Witness;
   /** What this replica knows and has reported about damaged logs. */
   readonly damage: Damage;
   /** Whether this replica's disk is full, and whether too few replicas have space for a quorum. */
@@ -153,7 +150,6 @@ export class PaxosState {
     this.grant = new Grant(self, recovered.promised, recovered.leaseMs ?? 0, now);
     this.reconfiguration = new Reconfiguration();
     this.snapshots = new Snapshots();
-    this.witness = new Witness();
     this.damage = new Damage(now);
     this.diskSpace = new DiskSpace(now);
     this.digests = new Digests();
@@ -233,7 +229,6 @@ export class PaxosState {
       grant: this.grant.copy(),
       reconfiguration: this.reconfiguration.copy(),
       snapshots: this.snapshots.copy(),
-      witness: this.witness.copy(),
       damage: this.damage.copy(),
       diskSpace: this.diskSpace.copy(),
       digests: this.digests.copy(),

@@ -6,13 +6,13 @@ import * as diskSpace from "./extensions/disk-space/steps.js";
 import * as divergence from "./extensions/divergence/steps.js";
 import * as election from "./extensions/election/steps.js";
 import * as flowControl from "./extensions/flow-control/steps.js";
+import * as withholding from "./extensions/flow-control/withholding-steps.js";
 import * as forwarding from "./extensions/forwarding/steps.js";
 import * as health from "./extensions/health/steps.js";
 import * as heartbeats from "./extensions/heartbeats/steps.js";
 import * as leases from "./extensions/leases/steps.js";
 import * as reads from "./extensions/reads/steps.js";
 import * as reconfiguration from "./extensions/reconfiguration/steps.js";
-import * as witness from "./extensions/witness/steps.js";
 import type { PaxosState } from "./state.js";
 import { askForMissing, recordChosen } from "./steps/learn.js";
 import { proposeWaiting } from "./steps/phase-2.js";
@@ -39,8 +39,8 @@ function checkFitness(p: PaxosState, now: number, out: Outbox): void {
 /** No later step begins or ends a ballot, so the rest of the turn knows whether this replica leads. */
 function runTimers(p: PaxosState, now: number, out: Outbox): void {
   election.tick(p, now, out);
-  // The witness stands in for voters whose values are late. The next step counts late values as lost, and forgets them.
-  witness.watch(p, now);
+  // Spare voters stand in for those whose values are late. The next step counts late values as lost, and forgets them.
+  withholding.watch(p, now);
   flowControl.watchProposals(p, now, out);
   reconfiguration.watch(p, now, out);
 }

@@ -4,7 +4,7 @@ import { test } from "node:test";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
-async function started(witness?: number) {
+async function started(witness?: number, replicas = 3) {
   const lines = new Map<number, string[]>();
   const logger = (id: number) => {
     lines.set(id, []);
@@ -13,7 +13,7 @@ async function started(witness?: number) {
   };
   const machine = () =>
     jsonMachine({ initial: {}, apply: (_state, _command: null) => null, query: () => null });
-  const c = new MemoryCluster({ replicas: 3, later: 2, machine, logger, ...(witness && { witness }) });
+  const c = new MemoryCluster({ replicas, later: 2, machine, logger, ...(witness && { witness }) });
   await c.startAll();
   /** What `id` logs during `work` and the next two seconds. */
   const during = async (id: number, work: () => unknown): Promise<string[]> => {
@@ -22,8 +22,9 @@ async function started(witness?: number) {
     await c.clock.pass(2000);
     return lines.get(id)!;
   };
-  await during(1, () => {});
-  return { c, during };
+  await c.clock.pass(2000);
+  const atStart = [...lines.get(1)!];
+  return { c, during, atStart };
 }
 
 test("leaders and connections", async () => {
@@ -135,5 +136,27 @@ test("the lease and priorities", async () => {
   assert.deepEqual(await logged(() => c.replica(2).changeLeaderLease({ ms: 0 })), [
     "info the leader lease was turned off",
   ]);
+  await c.closeAll();
+});
+
+const warningsOfTwo = (lines: readonly string[]) =>
+  lines.filter((line) => line.startsWith("warn the cluster has only two voters")).length;
+
+test("a cluster that is configured with two voters warns once, and has no alarm", async () => {
+  const { c, during, atStart } = await started(undefined, 2);
+  assert.equal(warningsOfTwo(atStart), 1);
+  assert.deepEqual(c.replica(1).status().alarms, []);
+  assert.equal(warningsOfTwo(await during(1, () => c.clock.pass(11 * 60_000))), 0);
+  await c.closeAll();
+});
+
+test("a cluster that has shrunk to two voters warns after ten minutes", async () => {
+  const { c, during } = await started();
+  const leader = await c.leader();
+  const follower = await c.follower();
+  const remove = () => c.clock.settle(c.replica(leader).removeMember(follower));
+  assert.equal(warningsOfTwo(await during(leader, remove)), 0);
+  assert.equal(warningsOfTwo(await during(leader, () => c.clock.pass(9 * 60_000))), 0);
+  assert.equal(warningsOfTwo(await during(leader, () => c.clock.pass(2 * 60_000))), 1);
   await c.closeAll();
 });

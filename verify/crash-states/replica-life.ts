@@ -73,6 +73,7 @@ export class ReplicaLife implements Life {
         this.transfer.compactLog(event.upTo);
       },
       linked: () => [],
+      positions: () => [],
       isWanted: (_, slot) => slot > opened.executor.appliedUpTo,
       isTrusted: () => true,
       onHealed: () => {},

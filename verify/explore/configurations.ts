@@ -71,6 +71,12 @@ export const SMALL_CONFIGURATIONS: readonly Configuration[] = [
     space: () => new PaxosSpace({ replicas: 3, witness: 3, candidates: 2, ballots: 2, slots: 1, crashes: 1 }),
   },
   {
+    name: "no-room-for-votes",
+    what: "3 replicas that decline to vote after a gap, 2 ballots, 2 slots, loss and duplication, no crash",
+    space: () =>
+      new PaxosSpace({ replicas: 3, maxVotes: 0, candidates: 2, ballots: 2, slots: 2, crashes: 0 }),
+  },
+  {
     name: "three-voters-become-four",
     what: "4 replicas, 1 ballot, 2 slots, loss and duplication, no crash",
     space: () => {

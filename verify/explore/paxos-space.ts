@@ -43,6 +43,8 @@ export interface PaxosConfiguration {
   readonly quorums?: QuorumSizes;
   /** This replica is a witness, so it must not be a candidate. */
   readonly witness?: ReplicaId;
+  /** A replica with this many votes declines further ones (P9). Alpha is then 1, or it would decline none. */
+  readonly maxVotes?: number;
 }
 
 const SYNC = 0;
@@ -108,7 +110,7 @@ export class PaxosSpace implements Space {
     const { change, slots, quorums = "majority", witness } = options;
     this.#memberships = new Memberships(
       withWitness(membershipOf(change?.from ?? ids, quorums), witness),
-      change === undefined ? 64 : 1,
+      change === undefined && options.maxVotes === undefined ? 64 : 1,
     );
     this.#sets = new MessageSets(options.replicas);
     this.#met = new Int32Array(options.replicas);
@@ -145,7 +147,13 @@ export class PaxosSpace implements Space {
     const { replicas } = this.#options;
     for (let at = 0; at < replicas; at += 1) {
       this.next[2 * at] = this.#lifeId(
-        new ReplicaLife(at + 1, this.#memberships, replicas, this.#options.mayHide === true),
+        new ReplicaLife(
+          at + 1,
+          this.#memberships,
+          replicas,
+          this.#options.mayHide === true,
+          this.#options.maxVotes,
+        ),
       );
       this.next[2 * at + 1] = this.#sets.empty;
     }

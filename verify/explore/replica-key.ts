@@ -35,7 +35,7 @@ function valuesOf(values: ReadonlyMap<Slot, Value>): string {
 }
 
 /** What an idle proposer keeps of its last ballot is never used again: every handler checks the phase first. */
-function describeProposer({ proposer, witness }: PaxosState, syncedTurn: number, mayHide: boolean): string {
+function describeProposer({ proposer, flows }: PaxosState, syncedTurn: number, mayHide: boolean): string {
   if (proposer.phase === "idle") return "";
   const { phaseOne, emptyAbove } = proposer;
   const isPromiseUnsynced = proposer.phase === "preparing" && proposer.promiseTurn > syncedTurn;
@@ -53,7 +53,7 @@ function describeProposer({ proposer, witness }: PaxosState, syncedTurn: number,
     // Matters only to a replica whose log has lost its end (A8).
     mayHide ? emptyAbove : "",
     `${proposer.waiting.length - proposer.waitingFrom} ${phaseOne.highestReported}`,
-    `${phaseOne.chosenUpTo} ${phaseOne.chosenBy} ${witness.getsValues}`,
+    `${phaseOne.chosenUpTo} ${phaseOne.chosenBy} ${flows.needsAllVoters}`,
     reports.join(),
     flying.sort().join(),
   ].join("|");

@@ -5,12 +5,14 @@ import { assert } from "../../src/base/assert.js";
 import { encodeUtf8 } from "../../src/base/utf8.js";
 import { OWN_READ } from "../../src/paxos/extensions/reads/state.js";
 import { Paxos } from "../../src/paxos/paxos.js";
+import type { CoreOptions } from "../../src/paxos/state.js";
 import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../../src/paxos/terms/ballot.js";
 import type { Event } from "../../src/paxos/terms/event.js";
 import { type MembershipChange, type Memberships, majorityOf } from "../../src/paxos/terms/membership.js";
 import { membershipsAfter } from "../../src/paxos/terms/membership-change.js";
 import type { HeartbeatMessage, Message, MessageKind } from "../../src/paxos/terms/message.js";
 import { type Envelope, type LogRecord, Outbox } from "../../src/paxos/terms/outbox.js";
+import { CORE_SIZES, type CoreSizes } from "../../src/paxos/terms/sizes.js";
 import { describeMessage, describeValue } from "../sim/observer/describe-message.js";
 import type { Ghost } from "../sim/observer/ghost.js";
 import { LittleDisk } from "./little-disk.js";
@@ -63,6 +65,7 @@ export class ReplicaLife {
   readonly replicas: number;
   /** Some replica's log may be damaged at its end, so it matters which slots a leader reports as empty (A8). */
   readonly mayHide: boolean;
+  readonly sizes: CoreSizes;
   core: Paxos;
   disk: LittleDisk;
   /** Null: everything is on disk. */
@@ -75,11 +78,18 @@ export class ReplicaLife {
   syncedTurn: number;
   nextNumber: number;
 
-  constructor(id: ReplicaId, memberships: Memberships, replicas: number, mayHide: boolean) {
+  constructor(
+    id: ReplicaId,
+    memberships: Memberships,
+    replicas: number,
+    mayHide: boolean,
+    maxVotes = CORE_SIZES.maxVotes,
+  ) {
     this.id = id;
     this.memberships = memberships;
     this.replicas = replicas;
     this.mayHide = mayHide;
+    this.sizes = { ...CORE_SIZES, maxVotes };
     this.disk = new LittleDisk(0, []);
     this.waiting = null;
     this.ghost = newReplicaGhost(memberships, id);
@@ -167,10 +177,10 @@ export class ReplicaLife {
   }
 }
 
-function start({ id, incarnation, memberships: initial, replicas, disk, now }: ReplicaLife): Paxos {
+function start({ id, incarnation, memberships: initial, replicas, disk, now, sizes }: ReplicaLife): Paxos {
   let memberships = initial;
   for (const { slot, value } of disk.chosenFrom(1)) memberships = membershipsAfter(memberships, slot, value);
-  const core = new Paxos({
+  const options: CoreOptions = {
     self: id,
     incarnation,
     memberships,
@@ -179,7 +189,9 @@ function start({ id, incarnation, memberships: initial, replicas, disk, now }: R
     now,
     heartbeatMs: HEARTBEAT_MS,
     electionMs: ELECTION_MS,
-  });
+    sizes,
+  };
+  const core = new Paxos(options);
   // The read of A8 is not explored. All slots are within alpha of the first, and that is what it would tell.
   core.state.damage.ownReadSlot = 0;
   const outbox = new Outbox(0);

@@ -43,13 +43,6 @@ export const ACCEPTOR_MUTANTS: readonly Mutant[] = [
     file: LEARN_STEPS,
     find: "if (vote?.ballot === m.ballot)",
     replace: "if (vote !== undefined)",
-    also: [
-      {
-        file: LEARN_STEPS,
-        find: "if (vote.slot <= m.chosenUpTo && vote.ballot === m.ballot)",
-        replace: "if (vote.slot <= m.chosenUpTo)",
-      },
-    ],
     caughtBy: { search: "walks", check: "learnsOnlyChosen" },
   },
   {

@@ -68,8 +68,8 @@ export const ARCHIVE_MUTANTS: readonly Mutant[] = [
     name: "archive not held",
     what: "the log is compacted whether it is archived or not",
     file: `${LIBRARY}/replica/state/executed-log.ts`,
-    find: "slot <= this.#heldAfter ||",
-    replace: "true ||",
+    find: "this.#hold.releasedOf(slot, this.#heldAfter)",
+    replace: "slot",
     caughtBy: { search: "archive", scenario: "lone-replica-restarts", check: "holdsLog" },
   },
   {

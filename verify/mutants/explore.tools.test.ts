@@ -19,6 +19,7 @@ const CAUGHT: readonly (readonly [string, string, string])[] = [
   ["A8 above", "multi-paxos-hidden-end-small", "voidsOnlyVoid"],
   ["F20", "multi-paxos-one-ballot", "persistBeforeSend"],
   ["W1 disk", "two-and-a-witness", "persistBeforeSend"],
+  ["P9 claimed", "no-room-for-votes", "persistBeforeSend"],
   ["R8 promise", "read-witness", "readsLatest"],
   ["R8 recovery", "read-witness", "readsLatest"],
   ["R8 pair", "read-voters-are-replaced", "readsLatest"],

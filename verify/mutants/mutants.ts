@@ -14,6 +14,7 @@ import { DIGEST_MUTANTS } from "./digest-mutants.js";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
 import { ENGINE_MUTANTS } from "./engine-mutants.js";
+import { FAR_MUTANTS } from "./far-mutants.js";
 import { FORK_MUTANTS } from "./fork-mutants.js";
 import { HEALTH_MUTANTS } from "./health-mutants.js";
 import { ISOLATION_MUTANTS } from "./isolation-mutants.js";
@@ -46,6 +47,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...MEMBERS_MUTANTS,
   ...WITNESS_MUTANTS,
   ...HEALTH_MUTANTS,
+  ...FAR_MUTANTS,
   ...DISCOVERY_MUTANTS,
   ...FORK_MUTANTS,
   ...SERVER_MUTANTS,

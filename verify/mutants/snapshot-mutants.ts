@@ -49,8 +49,8 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     name: "M25",
     what: "an installed snapshot takes away the votes above it",
     file: ACCEPTOR,
-    find: "if (slot <= upTo)\n                this.votes.delete(slot);",
-    replace: "this.votes.delete(slot);",
+    find: "if (slot <= upTo)\n                this.#forget(slot);",
+    replace: "this.#forget(slot);",
     caughtBy: { search: "walks", check: "promiseTruth" },
   },
   {

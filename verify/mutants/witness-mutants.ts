@@ -49,9 +49,9 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
   {
     name: "W2 never",
     what: "the leader never sends values to a witness, not even when another voter is down",
-    file: "src/paxos/extensions/witness/steps.ts",
-    find: "!hasQuorumWithoutWitness(p, membership, now) || !hasQuorumWithoutWitness(p, newest, now);",
-    replace: "false;",
+    file: "src/paxos/extensions/flow-control/withholding-steps.ts",
+    find: "return !p.flows.needsAllVoters && isSpare(p, peer);",
+    replace: "return isSpare(p, peer);",
     caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {

@@ -8,6 +8,7 @@ export const AILMENT_TEXTS: Readonly<Record<Ailment, string>> = {
   slowDisk: "its disk hangs or is too slow",
   noDescriptors: "it has run out of file descriptors",
   damagedLog: "its log is damaged",
+  tooManyVotes: "it cannot vote until it has caught up",
   badState: "its state is wrong or being rebuilt",
   farBehind: "it is far behind",
   unfit: "it could not take over",

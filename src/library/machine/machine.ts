@@ -271,6 +271,11 @@ export interface DurableState {
    */
   uncommittedBytes(): number;
   /**
+   * Roughly how large a snapshot of the state would be. The replica keeps up to that much log for another replica that
+   * is catching up, or 1 GiB if that is more.
+   */
+  stateBytes?(): number;
+  /**
    * The replica commits when this many bytes are uncommitted, or this long after the first uncommitted command. Until
    * then the log has them. Default: 8 MiB and 100 ms.
    */

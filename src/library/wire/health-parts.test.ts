@@ -33,10 +33,11 @@ function encode(message: Message): Uint8Array {
   return writer.take();
 }
 
-test("every ailment arrives as it was sent", () => {
+test("every ailment and position arrives as it was sent", () => {
   const survey = { toleratedFailures: 0, ailing: AILMENTS.map((ailment, i) => ({ id: i + 1, ailment })) };
   const messages: Message[] = [
     { ...HEARTBEAT, survey },
+    { ...HEARTBEAT, survey: { ...survey, positions: [{ id: 2, syncedUpTo: 2 ** 40 }] } },
     { ...HEARTBEAT, survey: { toleratedFailures: 2, ailing: [] }, lease: { ms: 550, until: 2 ** 40 } },
     ...[null, ...AILMENTS].flatMap((ailment) => [
       { ...ACK, health: { ailment, hasBacklog: true, spareLinks: 0 } },

@@ -6,19 +6,28 @@ import {
   type Ailment,
   type HealthReport,
   type HealthSurvey,
+  type SyncedPosition,
 } from "../../paxos/terms/health.js";
 import { readBoolean, readCount, readReplica } from "./message-parts.js";
 
 /** The health stands before the optional fields of a lease. Those are never 0, so this tells the two apart. */
 export const HEALTH_FOLLOWS = 0;
 
-export function writeSurvey(writer: ByteWriter, { toleratedFailures, ailing }: HealthSurvey): void {
+export function writeSurvey(
+  writer: ByteWriter,
+  { toleratedFailures, ailing, positions = [] }: HealthSurvey,
+): void {
   writer.varint(HEALTH_FOLLOWS);
   writer.varint(toleratedFailures);
   writer.varint(ailing.length);
   for (const { id, ailment } of ailing) {
     writer.varint(id);
     writeAilment(writer, ailment);
+  }
+  writer.varint(positions.length);
+  for (const { id, syncedUpTo } of positions) {
+    writer.varint(id);
+    writer.varint(syncedUpTo);
   }
 }
 
@@ -32,7 +41,11 @@ export function readSurvey(reader: ByteReader): HealthSurvey {
     if (ailment === null) reader.failed = true;
     else ailing.push({ id, ailment });
   }
-  return { toleratedFailures, ailing };
+  const positions: SyncedPosition[] = [];
+  for (let left = readCount(reader, 2); left > 0; left -= 1) {
+    positions.push({ id: readReplica(reader), syncedUpTo: reader.varint() });
+  }
+  return { toleratedFailures, ailing, ...(positions.length > 0 && { positions }) };
 }
 
 export function writeReport(writer: ByteWriter, { ailment, hasBacklog, spareLinks }: HealthReport): void {

@@ -184,6 +184,10 @@ export class SavedObjects implements DurableState {
     return this.#objects.openStore?.database.uncommittedBytes ?? 0;
   }
 
+  stateBytes(): number {
+    return this.#objects.openStore?.database.usedBytes ?? 0;
+  }
+
   async commit(slot: number, meta: Uint8Array): Promise<void> {
     const { store, catalog, effectCount, sessions, lastBatch, slowCommands } = this.#objects;
     const progress = this.#options.progress();

@@ -123,8 +123,8 @@ export class PaxosState extends CurrentState {
     return this.stalls.longPromise;
   }
 
-  /** @deprecated Use `witness.getsValues`. */
+  /** @deprecated Use `flows.needsAllVoters`. */
   get asksWitness(): boolean {
-    return this.witness.getsValues;
+    return this.flows.needsAllVoters;
   }
 }

@@ -13,6 +13,10 @@ export class Acceptor {
   promised: Ballot;
   /** The latest vote in each slot above `chosenUpTo`. No vote has a higher ballot than `promised`. */
   votes = new Map<Slot, Accepted>();
+  /** The total length of the values in `votes`. */
+  voteBytes = 0;
+  /** No vote has a higher slot. */
+  lastVoteSlot: Slot = 0;
 
   // For damaged logs (extensions/damage). `faulty` is normally empty.
 
@@ -29,7 +33,7 @@ export class Acceptor {
   ) {
     this.promised = promised;
     this.foundPromise = foundPromise;
-    for (const vote of accepted) this.votes.set(vote.slot, vote);
+    for (const vote of accepted) this.#keep(vote);
     this.faulty = [...faulty];
   }
 
@@ -54,20 +58,31 @@ export class Acceptor {
   vote(slot: Slot, ballot: Ballot, value: Value): boolean {
     const before = this.votes.get(slot);
     if (before !== undefined && before.ballot === ballot && !this.isFaulty(slot)) return false;
-    this.votes.set(slot, { slot, ballot, value });
+    this.#keep({ slot, ballot, value });
     this.heal(slot);
     return true;
   }
 
+  #keep(vote: Accepted): void {
+    this.voteBytes += vote.value.length - (this.votes.get(vote.slot)?.value.length ?? 0);
+    this.lastVoteSlot = Math.max(this.lastVoteSlot, vote.slot);
+    this.votes.set(vote.slot, vote);
+  }
+
+  #forget(slot: Slot): void {
+    this.voteBytes -= this.votes.get(slot)?.value.length ?? 0;
+    this.votes.delete(slot);
+  }
+
   /** Forgets the vote in `slot`, because `chosenUpTo` has reached that slot. */
   settle(slot: Slot): void {
-    this.votes.delete(slot);
+    this.#forget(slot);
     if (this.faulty.length > 0) this.heal(slot);
   }
 
   /** Forgets all slots up to `upTo`, because `chosenUpTo` has jumped there with a snapshot. */
   settleUpTo(upTo: Slot): void {
-    for (const slot of this.votes.keys()) if (slot <= upTo) this.votes.delete(slot);
+    for (const slot of this.votes.keys()) if (slot <= upTo) this.#forget(slot);
     const left: Faulty[] = [];
     for (const { from, to, ballot } of this.faulty) {
       if (to > upTo) left.push({ from: Math.max(from, upTo + 1), to, ballot });

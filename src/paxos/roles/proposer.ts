@@ -134,6 +134,18 @@ export class Proposer {
     this.waitingBytes += commandSize(command);
   }
 
+  /** Drops a command of `origin` whose caller has given up. Writes may wait for hours, and the queue must not grow. */
+  dequeue(origin: ReplicaId, incarnation: number, number: number): void {
+    for (let at = this.waitingFrom; at < this.waiting.length; at += 1) {
+      const { command } = this.waiting[at]!;
+      if (command.origin !== origin || command.incarnation !== incarnation || command.number !== number)
+        continue;
+      this.waiting.splice(at, 1);
+      this.waitingBytes -= commandSize(command);
+      return;
+    }
+  }
+
   get isWaiting(): boolean {
     return this.waitingFrom < this.waiting.length;
   }

@@ -14,6 +14,9 @@ import type { Outbox } from "../terms/outbox.js";
 import { sameValue, type Value } from "../terms/value.js";
 import { stepDown } from "./step-down.js";
 
+/** How many slots a follower looks at for one commit index. A leader has far fewer in flight. */
+const MAX_NEWLY_CHOSEN = 1024;
+
 /** Records that `value` is chosen in `slot`. If this replica has proposed it, the proposal is complete. */
 export function markChosen(p: PaxosState, slot: Slot, value: Value): void {
   p.learner.mark(slot, value);
@@ -64,16 +67,11 @@ export function onCommitIndex(
 ): void {
   const { acceptor, learner } = p;
   if (m.chosenUpTo <= learner.chosenUpTo) return;
-  // Both loops do the same. The shorter one runs, because a replica that is far behind has few votes for many slots.
-  if (m.chosenUpTo - learner.chosenUpTo <= acceptor.votes.size) {
-    for (let slot = learner.chosenUpTo + 1; slot <= m.chosenUpTo; slot += 1) {
-      const vote = acceptor.votes.get(slot);
-      if (vote?.ballot === m.ballot) learner.mark(slot, vote.value);
-    }
-  } else {
-    for (const vote of acceptor.votes.values()) {
-      if (vote.slot <= m.chosenUpTo && vote.ballot === m.ballot) learner.mark(vote.slot, vote.value);
-    }
+  // A replica that is far behind has looked at the earlier slots before, or will fetch their values with the others.
+  const firstSlot = Math.max(learner.chosenUpTo, m.chosenUpTo - MAX_NEWLY_CHOSEN) + 1;
+  for (let slot = firstSlot; slot <= m.chosenUpTo; slot += 1) {
+    const vote = acceptor.votes.get(slot);
+    if (vote?.ballot === m.ballot) learner.mark(slot, vote.value);
   }
   advance(p, out);
   // Any values that are still missing may be on their way, so this replica waits a little before it asks for them.
@@ -102,10 +100,17 @@ export function askForMissing(p: PaxosState, now: number, out: Outbox): void {
 export function onLearn(p: PaxosState, from: ReplicaId, m: LearnMessage, out: Outbox): void {
   const { chosenUpTo, compactedUpTo, recentFrom } = p.learner;
   if (m.fromSlot > chosenUpTo) return;
+  const maxBytes = flowControl.maxAnswerBytes(p, from);
   if (m.fromSlot >= recentFrom) {
-    out.send([from], { kind: "learned", entries: recentEntries(p.learner, m.fromSlot, p.sizes) });
+    const sizes = { ...p.sizes, catchUpBytes: maxBytes };
+    out.send([from], { kind: "learned", entries: recentEntries(p.learner, m.fromSlot, sizes) });
   } else if (m.fromSlot > compactedUpTo) {
-    out.notices.push({ kind: "serveLog", to: from, fromSlot: m.fromSlot });
+    out.notices.push({
+      kind: "serveLog",
+      to: from,
+      fromSlot: m.fromSlot,
+      ...(maxBytes < p.sizes.catchUpBytes && { maxBytes }),
+    });
   } else {
     out.notices.push({ kind: "serveSnapshot", to: from });
   }

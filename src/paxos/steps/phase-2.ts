@@ -161,7 +161,8 @@ export function onAccept(p: PaxosState, from: ReplicaId, m: AcceptMessage, now: 
   }
   if (p.acceptor.promised !== before) saveHigherPromise(p, now, out);
   p.election.hear(from, m.ballot);
-  const lastSlot = m.firstSlot + m.values.length - 1;
+  // An acceptor that is far behind may have no room for more votes. It then acts as if the rest were lost (P9).
+  const lastSlot = Math.min(m.firstSlot + m.values.length - 1, flowControl.lastSlotToVoteIn(p));
   for (let slot = m.firstSlot; slot <= lastSlot; slot += 1) {
     // A new vote must not replace a chosen value on disk, so such a slot is only acknowledged. The leader counts that
     // as a vote, which is harmless if it proposes the chosen value. If it proposes another value, then the chosen value

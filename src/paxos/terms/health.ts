@@ -1,8 +1,8 @@
 // What replicas tell each other about their health. Safety does not depend on any of it (E9 to E11).
-import type { ReplicaId } from "./ballot.js";
+import type { ReplicaId, Slot } from "./ballot.js";
 
 /**
- * Why a replica that has not died cannot do its part. With the first six, its votes cannot be relied on. With the
+ * Why a replica that has not died cannot do its part. With the first seven, its votes cannot be relied on. With the
  * others it still votes, but it could not take over the work of a leader.
  */
 export type Ailment =
@@ -17,6 +17,8 @@ export type Ailment =
   | "noDescriptors"
   /** Its log has lost its tail, so its promises do not count yet (A8). */
   | "damagedLog"
+  /** It lacks earlier values, and has no room for more votes until it has fetched them (P9). */
+  | "tooManyVotes"
   /** Its state is wrong, or is being rebuilt. */
   | "badState"
   /** It executes chosen commands so late that its calls time out. */
@@ -35,6 +37,7 @@ export const AILMENTS: readonly Ailment[] = [
   "badState",
   "farBehind",
   "unfit",
+  "tooManyVotes",
 ];
 
 /** Whether a quorum can rely on the votes of a replica with this ailment, or with none. */
@@ -61,9 +64,17 @@ export interface AilingVoter {
   readonly ailment: Ailment;
 }
 
+/** The disk of replica `id` has all chosen values up to `syncedUpTo`. */
+export interface SyncedPosition {
+  readonly id: ReplicaId;
+  readonly syncedUpTo: Slot;
+}
+
 /** What the leader concludes from the reports, and tells all replicas. */
 export interface HealthSurvey {
   /** How many more voters may fail, whichever they are, without stopping the cluster. */
   readonly toleratedFailures: number;
   readonly ailing: readonly AilingVoter[];
+  /** Only in heartbeats: the followers with a state that are connected to the leader (L6). */
+  readonly positions?: readonly SyncedPosition[];
 }

@@ -65,7 +65,7 @@ export type Notice =
   /** The read `id` may be answered once everything up to `slot` has been executed. */
   | { readonly kind: "readReady"; readonly id: number; readonly slot: Slot }
   /** Send `to` a `learned` message from the log on disk: the values it needs are no longer in memory. */
-  | { readonly kind: "serveLog"; readonly to: ReplicaId; readonly fromSlot: Slot }
+  | { readonly kind: "serveLog"; readonly to: ReplicaId; readonly fromSlot: Slot; readonly maxBytes?: number }
   /** Offer `to` a snapshot: the values it needs are no longer in the log either. */
   | { readonly kind: "serveSnapshot"; readonly to: ReplicaId }
   /** The log may drop everything up to `upTo`: the core no longer needs it. */

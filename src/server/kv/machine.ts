@@ -412,6 +412,10 @@ export class KvMachine implements StateMachine<KvCommand, KvResult, KvQuery, KvA
     return this.#committer.uncommittedBytes();
   }
 
+  stateBytes(): number {
+    return this.bytesInUse;
+  }
+
   condemn(reason: string): Promise<void> {
     return this.#records.condemn(reason);
   }

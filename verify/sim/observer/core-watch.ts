@@ -5,7 +5,7 @@ import type { Core } from "../../../src/library/replica/engine/command-path.js";
 import type { Paxos } from "../../../src/paxos/paxos.js";
 import type { Ballot, ReplicaId, Slot } from "../../../src/paxos/terms/ballot.js";
 import type { Event } from "../../../src/paxos/terms/event.js";
-import type { HealthSurvey } from "../../../src/paxos/terms/health.js";
+import type { HealthSurvey, SyncedPosition } from "../../../src/paxos/terms/health.js";
 import type { Memberships } from "../../../src/paxos/terms/membership.js";
 import { encodeChange } from "../../../src/paxos/terms/membership-change.js";
 import type { LogRecord, Notice, Outbox, Synced } from "../../../src/paxos/terms/outbox.js";
@@ -95,6 +95,14 @@ export class CoreWatch implements Core {
 
   knowsToBeUnready(replica: ReplicaId, now: number): boolean {
     return this.paxos.knowsToBeUnready(replica, now);
+  }
+
+  get declinesVotes(): boolean {
+    return this.paxos.declinesVotes;
+  }
+
+  get positions(): readonly SyncedPosition[] {
+    return this.paxos.positions;
   }
 
   health(now: number): HealthSurvey {

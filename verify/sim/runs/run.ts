@@ -13,6 +13,7 @@ import { InvariantBroken } from "../observer/ghost.js";
 import { checkGuardedWrites } from "../observer/guarded-writes.js";
 import { outlastAilingMember } from "../trials/ailing-member.js";
 import { keepBusy } from "../trials/busy-cluster.js";
+import { outlastFarVoter } from "../trials/far-voter.js";
 import { outliveChanges, outliveLosses } from "../trials/gone-for-good.js";
 import { HealedCore } from "../trials/healed-core.js";
 import { drawHealing, heal } from "../trials/healing.js";
@@ -163,6 +164,7 @@ class Run {
     if (this.world.violation === null) await rushCommands(this.world);
     if (this.world.violation === null) await outlastSickness(this.world);
     if (this.world.violation === null) await outlastAilingMember(this.world);
+    if (this.world.violation === null) await outlastFarVoter(this.world);
     if (this.world.violation !== null) return;
     const { hasLeaderLease } = this.schedule;
     if (hasLeaderLease) skewClocks(this.world);

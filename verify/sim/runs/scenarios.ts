@@ -90,6 +90,7 @@ export const SCENARIOS: Scenarios = {
     replacesTwice: true,
   },
   "ailing-member": { ...PLAIN, fault: MILD_FAULTS, hasAilingMember: true },
+  "far-voter": { ...PLAIN, fault: MILD_FAULTS, hasFarVoter: true },
   "failed-replacement": { ...PROBES, hasWitness: true, repair: "replace twice" },
   "partial-cuts": { ...PROBES, hasWitness: false, cutsPartly: true },
   "damage-at-rest": { ...PROBES, hasWitness: false, hidesEnd: true, damagesRecords: true },

@@ -6,6 +6,7 @@ import { Random } from "../../../src/base/random.js";
 import { FENCE_NAME } from "../../../src/library/replica/health/fence-file.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import type { Replica } from "../../../src/library/replica/replica.js";
+import type { ReplicaSizes } from "../../../src/library/replica/sizes.js";
 import { WitnessMachine } from "../../../src/library/replica/state/witness-machine.js";
 import { GENESIS_NAME } from "../../../src/library/wal/identity.js";
 import { type ClusterConfig, clusterIdOf } from "../../../src/paxos/cluster/genesis.js";
@@ -63,6 +64,7 @@ export interface HostOptions {
   readonly random: Random;
   /** Draws other sizes at each start. Null: the usual ones. */
   readonly sizes: Random | null;
+  readonly fixedSizes: ReplicaSizes | undefined;
   readonly heartbeatMs: number;
   readonly electionMs: number;
   readonly requestTimeoutMs: number;
@@ -284,7 +286,7 @@ export class Host {
       electionMs: this.#options.electionMs,
       requestTimeoutMs: this.#options.requestTimeoutMs,
       segmentBytes: this.#options.segmentBytes,
-      sizes: sizes === null ? undefined : drawReplicaSizes(sizes),
+      sizes: sizes === null ? this.#options.fixedSizes : drawReplicaSizes(sizes),
       tailBytes: this.#options.tailBytes,
       snapshotBytes: this.#options.snapshotBytes,
       knownVersion: release.knownVersion,

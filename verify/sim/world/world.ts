@@ -4,6 +4,7 @@
 import { AssertionFailed } from "../../../src/base/assert.js";
 import { mixNumber } from "../../../src/base/digest.js";
 import { Random } from "../../../src/base/random.js";
+import type { ReplicaSizes } from "../../../src/library/replica/sizes.js";
 import type { PeerMessage } from "../../../src/library/wire/peer-message.js";
 import { isProgramMessage } from "../../../src/library/wire/question-messages.js";
 import { isSnapshotMessage } from "../../../src/library/wire/snapshot-messages.js";
@@ -39,6 +40,8 @@ export interface WorldOptions {
   readonly segmentBytes?: number;
   /** As in `Schedule`. Default: 0. */
   readonly sizes?: number;
+  /** The sizes of all replicas, unless `sizes` draws them. Default: the usual ones. */
+  readonly fixedSizes?: ReplicaSizes;
   /** How much log compaction keeps; chosen by the seed if not given. */
   readonly tailBytes?: number;
   /** Whether replicas start with older releases; chosen by the seed if not given. */
@@ -179,6 +182,7 @@ export class World {
       requestTimeoutMs,
       // Segments must be small, because even a short tail keeps at least one.
       segmentBytes: Math.min(segmentBytes, this.tailBytes),
+      fixedSizes: options.fixedSizes,
       tailBytes: this.tailBytes,
       isVolatile: features.decide("isVolatile", 1 / VOLATILE_EVERY),
       snapshotBytes: SNAPSHOT_BYTES,

@@ -151,6 +151,10 @@ export class PageStore implements DurableState {
     return this.#states.at(-1)?.unsavedBytes ?? 0;
   }
 
+  stateBytes(): number {
+    return this.#states.at(-1)?.current.size ?? 0;
+  }
+
   /** Whether so much is unsaved that execution may soon pause, and proposals be refused. */
   get isBehind(): boolean {
     return this.uncommittedBytes() > Math.max(this.sizes.saveBytes, this.sizes.mostUnsavedBytes / 4);

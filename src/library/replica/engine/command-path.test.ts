@@ -24,6 +24,8 @@ function fixture(step: Step, isProposing = true) {
     isLeading: false,
     isProposing,
     isHolding: false,
+    declinesVotes: false,
+    positions: [],
     chosenUpTo: 0,
     heardUpTo: 0,
     promised: 0,

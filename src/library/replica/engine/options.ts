@@ -44,7 +44,7 @@ export interface TuningOptions {
   readonly segmentBytes?: number;
   /** Bytes of log that stay when it is compacted, for replicas that were away for a while; four of its files. */
   readonly tailBytes?: number;
-  /** Bytes of log that stay at most because they are not archived yet; 1 GiB. */
+  /** Bytes of log that stay at most for the archive, or for a replica if the state is smaller; 1 GiB. */
   readonly mostHeldBytes?: number;
   /** A volatile machine is written to a snapshot after so many bytes of commands, or as many as it has; 32 MiB. */
   readonly snapshotBytes?: number;

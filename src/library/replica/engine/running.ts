@@ -19,6 +19,7 @@ import { admitted } from "../health/growth.js";
 import { KeptState } from "../health/kept-state.js";
 import { KnownPast } from "../health/known-past.js";
 import { Lag } from "../health/lag.js";
+import { LagAlarm } from "../health/lag-alarm.js";
 import { OwnHealthWatch } from "../health/own-health.js";
 import { Standstill } from "../health/standstill.js";
 import { PreferredLeader } from "../leadership/preferred-leader.js";
@@ -60,6 +61,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   readonly #recall: LogRecall;
   readonly #standstill: Standstill;
   readonly #health: OwnHealthWatch;
+  readonly #lagAlarm: LagAlarm;
   /** Null unless this replica is a witness. */
   readonly #keeper: WitnessKeeper<C, R, Q, A> | null;
   readonly slowPeers: SlowPeers;
@@ -99,6 +101,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
     this.congestion = new Congestion(this.#links);
     this.lag = this.#makeLag();
     this.#health = this.#makeHealthWatch();
+    this.#lagAlarm = this.#makeLagAlarm();
     this.upgrade = this.#makeUpgradeGate();
     this.#path = this.#makePath();
     this.#followExecution();
@@ -190,6 +193,20 @@ export class Running<C, R, Q, A> implements Phase<C> {
     });
   }
 
+  #makeLagAlarm(): LagAlarm {
+    const { context, opened } = this.#joined;
+    const isVoter = (): boolean =>
+      this.#core.memberships.newest.membership.voters.includes(context.options.id);
+    return new LagAlarm({
+      events: context.events,
+      isLagging: () => this.lag.reason !== null && isVoter(),
+      declinesVotes: () => this.#core.declinesVotes,
+      copyProgress: () => this.#transfer.copyProgress,
+      appliedUpTo: () => opened.executor.appliedUpTo,
+      heardUpTo: () => this.#core.heardUpTo,
+    });
+  }
+
   #makeUpgradeGate(): UpgradeGate {
     const { context, opened, peers } = this.#joined;
     const { options, events } = context;
@@ -221,7 +238,9 @@ export class Running<C, R, Q, A> implements Phase<C> {
       onStep: () => {
         this.#standstill.check();
         this.#followLag();
-        this.#health.follow(this.#core.heardUpTo, clock.now());
+        const now = clock.now();
+        this.#health.follow(this.#core.heardUpTo, now);
+        this.#lagAlarm.check(now);
         this.#recall.follow(this.#core.chosenUpTo);
         if (executor.digestAtRest()) clock.soon(() => this.#path.execute());
         timer.rearm();
@@ -356,12 +375,14 @@ export class Running<C, R, Q, A> implements Phase<C> {
       network,
       sizes: sizesOf(options),
       tailBytes: this.isWitness ? 0 : tailBytesOf(options),
+      mostHeldBytes: options.mostHeldBytes,
       archived: this.executedLog,
       keep: (info) => this.#keeper!.keep(info),
       post: (event) => this.#path.post(event),
       isWanted: (from, slot) => this.#keeper?.isWanted(slot) ?? this.#divergence.isWanted(from, slot),
       isTrusted: () => this.#divergence.isTrusted,
       linked: () => peers.linked,
+      positions: () => this.#core.positions,
       onHealed: () => this.#divergence.healed(),
       onInstalled: (hasExecuted) => {
         this.#past.copied();
@@ -380,7 +401,8 @@ export class Running<C, R, Q, A> implements Phase<C> {
     const { network } = options;
     return new LogServer({
       network,
-      readChosen: (fromSlot) => opened.wal.readChosen(fromSlot, sizesOf(options).catchUpBytes),
+      readChosen: (fromSlot, maxBytes = sizesOf(options).catchUpBytes) =>
+        opened.wal.readChosen(fromSlot, maxBytes),
       onFault: (text) => events.onFault(text),
     });
   }
@@ -835,6 +857,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
         ...divergence.alarms,
         ...joined.alarms,
         ...this.#standstill.alarms,
+        ...this.#lagAlarm.alarms,
         ...this.upgrade.alarms,
         ...this.reconciler.alarms,
         ...this.time.alarms,
@@ -880,7 +903,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
         reads.ready(notice.id, notice.slot, opened.executor.appliedUpTo);
         return;
       case "serveLog":
-        this.#logServer.serve(notice.to, notice.fromSlot);
+        this.#logServer.serve(notice.to, notice.fromSlot, notice.maxBytes);
         return;
       case "serveSnapshot":
         this.#transfer.serve(notice.to);

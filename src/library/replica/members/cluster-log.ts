@@ -5,7 +5,7 @@ import { type Roster, wasRemoved } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
 import { type LeaseTerms, reliedMs } from "../../../paxos/terms/lease-terms.js";
 import type { Membership, Memberships } from "../../../paxos/terms/membership.js";
-import { listed, replicaOf, type Sentence, say, type Words, worded } from "../../faults/sentence.js";
+import { listed, REPLICA, replicaOf, type Sentence, say, type Words, worded } from "../../faults/sentence.js";
 import type { Wording } from "../../faults/wording.js";
 import type { Clock } from "../ports.js";
 import type { ReplicaConfig } from "../replica-config.js";
@@ -21,6 +21,9 @@ import { quorumsOf } from "./quorum-status.js";
  */
 const SETTLE_MS = 1000;
 
+/** A cluster that grows, or replaces a member, has two voters for a while. */
+const TWO_VOTERS_MS = 10 * 60_000;
+
 interface LoggedLink {
   isUp: boolean;
   readonly settledAt: number;
@@ -33,6 +36,7 @@ export interface ClusterLogPorts {
     readonly heartbeatMs: number;
     readonly electionMs: number;
     readonly wording?: Wording | undefined;
+    readonly policy?: { readonly size: number } | undefined;
   };
   readonly peers: { readonly linked: readonly ReplicaId[] };
   readonly executor: { readonly memberships: Memberships | null };
@@ -58,6 +62,9 @@ export class ClusterLog {
   #members: readonly MemberStatus[] | null = null;
   #roster: Roster | null = null;
   #membership: Membership | null = null;
+  /** Runs while there are two voters, until that is logged. */
+  #twoVoters: unknown = null;
+  #hasWarnedOfTwo = false;
 
   constructor(logger: Logger, ports: ClusterLogPorts) {
     this.#logger = logger;
@@ -135,6 +142,7 @@ export class ClusterLog {
     const before = this.#members;
     const earlier = this.#membership;
     this.#onLease(roster.lease);
+    this.#onVoters(membership.voters.length);
     const members = listMembers(roster, membership.voters, cluster.members);
     this.#members = members;
     this.#roster = roster;
@@ -161,6 +169,26 @@ export class ClusterLog {
       const sizes = `${now.accept.size} to accept, ${now.prepare.size} to prepare`;
       this.#log("info", {}, `the quorum sizes were changed: ${sizes}`);
     }
+  }
+
+  /** Two voters are less available than one. It is no alarm, because an operator may want the second copy. */
+  #onVoters(count: number): void {
+    const { clock, cluster, policy } = this.#ports.options;
+    if (count !== 2 || this.#hasWarnedOfTwo) {
+      this.#endTwoVoters();
+      return;
+    }
+    const isIntended = (policy?.size ?? cluster.members.length) === 2;
+    this.#twoVoters ??= clock.at(clock.now() + (isIntended ? 0 : TWO_VOTERS_MS), () => {
+      this.#hasWarnedOfTwo = true;
+      const text = say`the cluster has only two voters, so it stops when either one fails: add a third ${REPLICA}, which may be small and far away`;
+      this.#log("warn", {}, text);
+    });
+  }
+
+  #endTwoVoters(): void {
+    if (this.#twoVoters !== null) this.#ports.options.clock.cancel(this.#twoVoters);
+    this.#twoVoters = null;
   }
 
   /** Any member's options can change it, so an operator must be able to see when that was. */
@@ -190,6 +218,7 @@ export class ClusterLog {
   }
 
   stop(): void {
+    this.#endTwoVoters();
     this.#endLeaderless();
     for (const { timer } of this.#links.values()) {
       if (timer !== null) this.#ports.options.clock.cancel(timer);

@@ -7,7 +7,7 @@ import type { Network } from "../ports.js";
 export interface LogServerPorts {
   readonly network: Pick<Network, "send">;
   /** The values for one answer. */
-  readChosen(fromSlot: Slot): Promise<ChosenEntry[]>;
+  readChosen(fromSlot: Slot, maxBytes?: number): Promise<ChosenEntry[]>;
   onFault(text: string): void;
 }
 
@@ -21,10 +21,10 @@ export class LogServer {
     this.#ports = ports;
   }
 
-  serve(to: ReplicaId, fromSlot: Slot): void {
+  serve(to: ReplicaId, fromSlot: Slot, maxBytes?: number): void {
     if (this.#serving.has(to)) return;
     this.#serving.add(to);
-    this.#ports.readChosen(fromSlot).then(
+    this.#ports.readChosen(fromSlot, maxBytes).then(
       (entries) => {
         this.#serving.delete(to);
         if (entries.length > 0 && !this.#isStopped) {

@@ -12,10 +12,11 @@ import type { StateSnapshot } from "../status.js";
 import { SnapshotCheck } from "./check.js";
 import type { SnapshotFiles } from "./files.js";
 import { isSame, type SnapshotInfo } from "./format.js";
+import { MAX_READER_PAUSE_MS } from "./log-readers.js";
 import { PiecePace } from "./piece-pace.js";
 
 /** If nobody has requested a snapshot for so long, neither it nor the log after it is needed any more. */
-const KEPT_MS = 60_000;
+const KEPT_MS = MAX_READER_PAUSE_MS;
 /** How often to check whether old snapshots that are being fetched take space that something else needs. */
 const LOOK_MS = 1000;
 const NEVER = Number.POSITIVE_INFINITY;
@@ -67,6 +68,8 @@ export class SnapshotSender {
    * If `areMachines`: which snapshot each replica has requested last, and when. Keys below 0 are from before the start.
    */
   readonly #fetched: Map<ReplicaId, { readonly slot: Slot; readonly at: number }>;
+  /** The slot of the snapshot of which each replica has last requested a piece. */
+  readonly #requested = new Map<ReplicaId, Slot>();
   /** By slot: how many callers of `fresh` still want the snapshot. Infinite once another replica may want it. */
   readonly #holders = new Map<Slot, number>();
   #lookAt = NEVER;
@@ -142,14 +145,18 @@ export class SnapshotSender {
     this.#ports.send([to], { kind: "snapshotOffer", slot: this.#madeSlot, bytes: 0, sum: 0 });
   }
 
-  /** Offers the newest snapshot, if it is new enough, as soon as it is known to be intact. */
+  /** Offers a snapshot, if one is new enough, as soon as it is known to be intact. */
   #tell(to: ReplicaId, atLeast: Slot): boolean {
-    const { newest } = this.#ports.files;
+    const { all, newest } = this.#ports.files;
     // The log must continue where it ends.
-    if (newest === null || newest.slot < Math.max(atLeast, this.#ports.compactedUpTo())) return false;
-    this.#share(newest.slot, this.#ports.now());
-    if (this.#isDoubtful(newest)) this.#waiting.set(to, atLeast);
-    else this.#ports.send([to], { kind: "snapshotOffer", ...newest });
+    const leastSlot = Math.max(atLeast, this.#ports.compactedUpTo());
+    // The offer of a newer one could arrive just after the installation, and start a second copy (L6).
+    const begun = all.find(({ slot }) => slot === this.#requested.get(to) && this.#usedAt.has(slot));
+    const info = begun !== undefined && begun.slot >= leastSlot ? begun : newest;
+    if (info === null || info.slot < leastSlot) return false;
+    this.#share(info.slot, this.#ports.now());
+    if (this.#isDoubtful(info)) this.#waiting.set(to, atLeast);
+    else this.#ports.send([to], { kind: "snapshotOffer", ...info });
     return true;
   }
 
@@ -324,9 +331,11 @@ export class SnapshotSender {
     }
     this.#share(slot, now());
     if (offset >= bytes) {
+      this.#requested.delete(from);
       this.#doubted(info, from);
       return;
     }
+    this.#requested.set(from, slot);
     if (this.#ports.areMachines) this.#keep(from, slot);
     if (this.#serving.has(from)) {
       this.#serving.set(from, message);

@@ -111,6 +111,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
     wal,
     identity: { replica: 1, incarnation: 1 },
     space,
+    disk: {},
     repairFiles: async () => [],
   } as unknown as TransferStorage<unknown, unknown, unknown, unknown>;
   const broken: Error[] = [];
@@ -121,6 +122,7 @@ async function fixture(compactedUpTo = 0, isReceived = false) {
     sizes: REPLICA_SIZES,
     tailBytes: 64,
     linked: () => [2],
+    positions: () => [],
     post: (event) => {
       if (event.kind === "compact") transfer.compactLog(event.upTo);
       else trace.push(event.kind);

@@ -1,14 +1,16 @@
 // What of the log may go, and what takes its place: compaction after commits, snapshots for those who are behind, and
 // one from a peer when this replica is (A5, L4); and the scrub of both. Rule: only what the durable state covers goes,
-// a tail stays, and so does what somebody needs who is fetching a snapshot; not so what is damaged, and of no use.
+// a tail stays, and so does what another replica needs to catch up (L6); not so what is damaged, and of no use.
 
 import { isNoSpace } from "../../../base/no-space.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
+import type { SyncedPosition } from "../../../paxos/terms/health.js";
 import type { Message } from "../../../paxos/terms/message.js";
 import type { Words } from "../../faults/sentence.js";
 import { begun } from "../../machine/begun-snapshot.js";
+import type { Disk } from "../../wal/disk.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
 import type { Wal } from "../../wal/wal.js";
 import type { SnapshotMessage } from "../../wire/snapshot-messages.js";
@@ -19,10 +21,12 @@ import type { ReplicaSizes } from "../sizes.js";
 import type { Committer } from "../state/committer.js";
 import type { ExecutedLog } from "../state/executed-log.js";
 import type { Executor } from "../state/executor.js";
+import { LogHold } from "../state/log-hold.js";
 import type { StateSnapshot } from "../status.js";
 import type { SnapshotInfo } from "./format.js";
 import type { HeldMachine } from "./held-machine.js";
 import { install } from "./installing.js";
+import { LogReaders } from "./log-readers.js";
 import { SnapshotReceiver } from "./receiver.js";
 import { SnapshotSender } from "./sender.js";
 
@@ -39,6 +43,7 @@ export interface TransferStorage<C, R, Q, A> {
   readonly executor: Executor<C, R, Q, A>;
   readonly committer: Committer;
   readonly space: DiskSpace;
+  readonly disk: Pick<Disk, "freeBytes">;
   repairFiles(): Promise<string[]>;
 }
 
@@ -47,12 +52,15 @@ export interface StateTransferPorts {
   readonly network: Pick<Network, "send">;
   /** Bytes of log that stay, for replicas that were away for a while. */
   readonly tailBytes: number;
+  readonly mostHeldBytes?: number | undefined;
   readonly sizes: ReplicaSizes;
   /** Set if the log is archived. */
   readonly archived?: Pick<ExecutedLog, "releasedOf"> | null;
   post(event: Event): void;
   /** Replicas that can be asked. */
   linked(): readonly ReplicaId[];
+  /** How far the other connected replicas with a state have got. */
+  positions(): readonly SyncedPosition[];
   /** Whether a snapshot of the state after `slot` is to be fetched from `from`. */
   isWanted(from: ReplicaId, slot: Slot): boolean;
   /** Whether the state here may be given to others. */
@@ -77,15 +85,19 @@ export class StateTransfer<C, R, Q, A> {
   readonly #sender: SnapshotSender;
   readonly #receiver: SnapshotReceiver;
   readonly #scrubber: Scrubber;
+  readonly #readers = new LogReaders();
+  readonly #hold: LogHold;
+  #isCheckingRoom = false;
   /** The highest slot of which the log cannot show the value; 0: none. */
   #lostUpTo: Slot = 0;
   #isCompacting = false;
   #isStopped = false;
 
   constructor(opened: TransferStorage<C, R, Q, A>, ports: StateTransferPorts) {
-    const { held, executor, committer, wal, space } = opened;
+    const { held, executor, committer, wal, space, disk } = opened;
     this.#opened = opened;
     this.#ports = ports;
+    this.#hold = new LogHold({ wal, disk, space, mostHeldBytes: ports.mostHeldBytes });
     this.#scrubber = new Scrubber({
       durable: held.durable,
       log: wal,
@@ -288,15 +300,41 @@ export class StateTransfer<C, R, Q, A> {
     // What a state holds that is not the majority's nobody is shown: the log is all that there is of it here.
     if (this.#isCompacting || this.#isStopped || executor.isFenced) return;
     const safe = held.safeUpTo(committer.heldUpTo);
-    const unneeded = Math.min(safe, this.#sender.keepFrom);
-    const compactable = wal.compactable(
-      this.#ports.archived?.releasedOf(unneeded) ?? unneeded,
-      this.#tailBytes,
-    );
+    const unneeded = wal.compactable(this.#ports.archived?.releasedOf(safe) ?? safe, this.#tailBytes);
+    const released = this.#releasedByReplicas(unneeded);
+    const compactable = released < unneeded ? wal.compactable(released, this.#tailBytes) : unneeded;
     const upTo = Math.max(compactable, this.#lostUpTo <= safe ? this.#lostUpTo : 0);
     if (upTo <= wal.compactedUpTo) return;
     this.#isCompacting = true;
     this.#ports.post({ kind: "compact", upTo });
+  }
+
+  /** How far up to `slot` no other replica needs the log. A log longer than the state is worse than a snapshot. */
+  #releasedByReplicas(slot: Slot): Slot {
+    const { held, wal } = this.#opened;
+    const { clock, positions } = this.#ports;
+    const read = this.#readers.neededAfter(positions(), wal.compactedUpTo, slot, clock.now());
+    const neededAfter = Math.min(read, this.#sender.keepFrom);
+    if (slot <= neededAfter) return slot;
+    const stateBytes = held.durable.stateBytes?.() ?? held.snapshots.newest?.bytes ?? 0;
+    // Until it saves again, a machine without a store adds that much log, and then it writes a snapshot.
+    this.#checkRoom(held.isSnapshotted ? 2 * stateBytes : 0);
+    return this.#hold.releasedOf(slot, neededAfter, stateBytes);
+  }
+
+  /** The next compaction acts on the result. */
+  #checkRoom(neededBytes: number): void {
+    if (this.#isCheckingRoom) return;
+    this.#isCheckingRoom = true;
+    this.#hold.checkRoom(neededBytes).then(
+      () => {
+        this.#isCheckingRoom = false;
+      },
+      (error: Error) => {
+        this.#isCheckingRoom = false;
+        if (!this.#isStopped) this.#ports.onFault(`cannot tell the free space of the disk: ${error.message}`);
+      },
+    );
   }
 
   /** The core looks for nothing up to `upTo` in the log any more. */

@@ -1,6 +1,6 @@
-// The log as an archive needs it: the values that this replica has executed, with their times and its digests. They
-// are read back from the disk, so archiving costs a write only one mark in the timeline. Rule: the log is held back for
-// the archive only up to a limit, and only while the disk has room.
+// The log as an archive needs it: the values that this replica has executed, with their times and its digests. They are
+// read back from the disk, so archiving costs a write only one mark in the timeline. The log is held for the archive,
+// within the limits of `log-hold.ts`.
 
 import { assert } from "../../../base/assert.js";
 import type { Clock } from "../../../base/clock.js";
@@ -8,17 +8,14 @@ import { crc32 } from "../../../base/crc32.js";
 import { sleep } from "../../../base/wait.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { ChosenEntry } from "../../../paxos/terms/message.js";
-import type { Disk } from "../../wal/disk.js";
 import type { Wal } from "../../wal/wal.js";
 import { Unavailable } from "../calls/errors.js";
 import type { Executor } from "./executor.js";
+import { LogHold, type LogHoldPorts } from "./log-hold.js";
 import type { NotedDigest } from "./meta.js";
 import type { LogPosition, Mark } from "./timeline.js";
 import { Timeline } from "./timeline.js";
 
-const MOST_HELD_BYTES = 1 << 30;
-/** With less free space, the cluster's writes matter more than its archive. */
-const RESERVED_BYTES = 256 << 20;
 const MOST_DIGESTS = 10_000;
 const READ_BYTES = 1 << 20;
 /** The log returns a value only when its disk says that it is chosen, which can be a moment after its execution. */
@@ -30,18 +27,15 @@ export interface TimedEntry extends ChosenEntry {
   readonly time: number;
 }
 
-export interface ExecutedLogPorts {
+export interface ExecutedLogPorts extends LogHoldPorts {
   readonly executor: Pick<
     Executor<never, unknown, never, unknown>,
     "appliedUpTo" | "history" | "noted" | "executedBytes" | "isFenced"
   >;
   readonly wal: Pick<Wal, "readChosen" | "flush" | "syncedChosenUpTo" | "compactedUpTo" | "compactable">;
-  readonly disk: Pick<Disk, "freeBytes">;
-  readonly space: { readonly isFull: boolean };
   readonly clock: Clock;
   /** The cluster's time of day. */
   wallNow(): number;
-  readonly mostHeldBytes: number | undefined;
 }
 
 /** The position that `entries` lead to, which follow `from`. */
@@ -59,7 +53,7 @@ export class ExecutedLog {
   #digests: NotedDigest[] = [];
   /** The archive needs the slots after this one. Until it says so, it may need all. */
   #heldAfter: Slot = 0;
-  #hasRoom = true;
+  readonly #hold: LogHold;
   /** The slots up to this one were executed at some time before this process started. */
   readonly undatedUpTo: Slot;
   /** Awaited at an orderly stop, after the last command and while the log can still be read. */
@@ -67,6 +61,7 @@ export class ExecutedLog {
 
   constructor(ports: ExecutedLogPorts) {
     this.#ports = ports;
+    this.#hold = new LogHold(ports);
     this.undatedUpTo = ports.executor.appliedUpTo;
   }
 
@@ -142,18 +137,16 @@ export class ExecutedLog {
 
   /** Call this every second. */
   async holdAfter(slot: Slot): Promise<void> {
-    const { wal, disk } = this.#ports;
+    const { wal } = this.#ports;
     const uselessBefore = Math.max(slot, wal.compactedUpTo);
     this.#heldAfter = slot;
     this.#timeline.forgetBefore(uselessBefore);
     this.#digests = this.#digests.filter((digest) => digest.slot >= uselessBefore);
-    this.#hasRoom = disk.freeBytes === undefined || (await disk.freeBytes()) >= RESERVED_BYTES;
+    await this.#hold.checkRoom();
   }
 
   /** How far the log may be compacted, of what would otherwise go up to `slot`. */
   releasedOf(slot: Slot): Slot {
-    const { wal, space, mostHeldBytes = MOST_HELD_BYTES } = this.#ports;
-    if (slot <= this.#heldAfter || space.isFull || !this.#hasRoom) return slot;
-    return Math.max(this.#heldAfter, wal.compactable(slot, mostHeldBytes));
+    return this.#hold.releasedOf(slot, this.#heldAfter);
   }
 }

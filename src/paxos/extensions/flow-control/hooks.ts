@@ -1,7 +1,7 @@
-// What phase 2 asks and tells flow control, at the leader.
+// What phase 2 and the heartbeats ask and tell flow control.
 import type { PaxosState } from "../../state.js";
-import type { ReplicaId, Slot } from "../../terms/ballot.js";
-import type { AcceptedMessage } from "../../terms/message.js";
+import { LAST_SLOT, type ReplicaId, type Slot } from "../../terms/ballot.js";
+import type { AcceptedMessage, HeartbeatAckMessage } from "../../terms/message.js";
 import type { Value } from "../../terms/value.js";
 import { ProgressTracker } from "./progress.js";
 
@@ -23,6 +23,8 @@ export function followMembership(p: PaxosState): void {
 
 /** Whether a quorum of the voters of `slot` has room for a value of `bytes`. If not, the proposal waits. */
 export function hasRoom(p: PaxosState, slot: Slot, bytes: number): boolean {
+  // A new value would be declined, and take the link from the copy. The voter may have room for a recovered one (P9).
+  if (p.flows.waitsForCopy && slot > p.proposer.phaseOne.recoverUpTo) return false;
   return p.flows.keepUp(p.memberships.of(slot, p.learner.chosenUpTo), bytes);
 }
 
@@ -54,4 +56,40 @@ export function noteAccepted(p: PaxosState, from: ReplicaId, m: AcceptedMessage,
 /** The same for the values that the leader's own disk has synced, up to `turn`. */
 export function noteSynced(p: PaxosState, turn: number, now: number): void {
   p.flows.own.synced(turn, now);
+}
+
+/** `from` has acknowledged a heartbeat. Call this before its report of health is noted. */
+export function noteHeartbeatAck(p: PaxosState, from: ReplicaId, m: HeartbeatAckMessage, now: number): void {
+  const progress = p.flows.others.get(from);
+  if (progress === undefined) return;
+  // The acknowledgement may have waited behind a long message, so it speaks only for the time of its heartbeat.
+  const sentAt = p.heartbeats.sentAt(m.round);
+  if (sentAt !== undefined) progress.followLag(m.syncedUpTo, sentAt, p.learner.chosenUpTo, p.electionMs, now);
+  // Values that a voter declines are sent again ever more seldom, so the next attempt could be far off.
+  if (p.health.reports.get(from)?.ailment === "tooManyVotes" && m.health?.ailment !== "tooManyVotes") {
+    progress.losses = 0;
+    progress.loseAll();
+  }
+}
+
+/** The longest answer to a replica that catches up. If its votes are needed, commits and reads wait behind that. */
+export function maxAnswerBytes(p: PaxosState, to: ReplicaId): number {
+  const progress = p.isLeading && p.flows.needsAllVoters ? p.flows.others.get(to) : undefined;
+  return Math.min(p.sizes.catchUpBytes, progress?.allowance.bytes ?? Number.POSITIVE_INFINITY);
+}
+
+/**
+ * At an acceptor: the last slot in which it may vote. Votes after a gap stay in memory until the gap is filled, so at
+ * their limit it declines new slots (P9). It still votes within alpha of the gap, which might be filled in no other
+ * way, and up to its last vote, so that a new leader can recover those slots.
+ */
+export function lastSlotToVoteIn(p: PaxosState): Slot {
+  const { acceptor, memberships, sizes } = p;
+  if (acceptor.votes.size < sizes.maxVotes && acceptor.voteBytes < sizes.maxVoteBytes) return LAST_SLOT;
+  return Math.max(p.contiguousAt(acceptor.promised) + memberships.alpha, acceptor.lastVoteSlot);
+}
+
+/** At an acceptor: whether it declines the leader's new proposals until it has caught up. */
+export function declinesVotes(p: PaxosState): boolean {
+  return p.catchUp.isBehind(p.learner.chosenUpTo) && lastSlotToVoteIn(p) <= p.acceptor.lastVoteSlot;
 }

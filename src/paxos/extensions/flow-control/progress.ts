@@ -16,6 +16,9 @@ export const MAX_IN_FLIGHT_BYTES = 8 << 20;
 const TARGET_DELAY = 0.1;
 /** Counted for each value in addition to its length, which limits the number of small values. */
 const OVERHEAD_BYTES = 4 << 10;
+/** In units of T: the lag at which a voter becomes far behind, and the lag at which that ends. */
+const FAR_LAG = 4;
+const NEAR_LAG = 1;
 
 /** A proposal that was sent to one voter, and is not acknowledged yet. */
 interface Inflight {
@@ -67,6 +70,10 @@ export class Progress {
    * How many of this turn's proposals this voter had room for. They are always the first ones. It is 0 between turns.
    */
   fresh = 0;
+  /** Whether this voter takes so long to learn what is chosen that it gets values only while it is needed (P9). */
+  isFarBehind = false;
+  /** The commit index that this voter is to reach next, and since when it has been the leader's; null at first. */
+  goal: { readonly slot: Slot; readonly since: number } | null = null;
 
   constructor(electionMs: number) {
     this.allowance = new Allowance(MAX_IN_FLIGHT_BYTES, electionMs * TARGET_DELAY);
@@ -134,6 +141,19 @@ export class Progress {
     lose(this, () => true);
   }
 
+  /**
+   * At some time between `at` and `now`, the disk of this voter had all slots up to `syncedUpTo`. In doubt, the voter
+   * stays as it is, so that it does not flap.
+   */
+  followLag(syncedUpTo: Slot, at: number, chosenUpTo: Slot, electionMs: number, now: number): void {
+    if (this.goal === null || syncedUpTo >= this.goal.slot) {
+      this.isFarBehind &&= now - (this.goal?.since ?? now) > NEAR_LAG * electionMs;
+      this.goal = { slot: chosenUpTo, since: now };
+    } else {
+      this.isFarBehind ||= at - this.goal.since > FAR_LAG * electionMs;
+    }
+  }
+
   /** How long the oldest value has been in flight; 0 if there is none. */
   age(now: number): number {
     const first = this.parcels[0];
@@ -184,6 +204,10 @@ export class ProgressTracker {
   own: Progress;
   /** The progress of each other voter. */
   others = new Map<ReplicaId, Progress>();
+  /** Whether a witness and the voters that are far behind get values too. It is decided anew in each turn. */
+  needsAllVoters = false;
+  /** Whether no quorum can vote until a voter that declines has caught up (P9). It is decided with the above. */
+  waitsForCopy = false;
 
   constructor(others: readonly ReplicaId[], self: ReplicaId, electionMs: number) {
     this.self = self;

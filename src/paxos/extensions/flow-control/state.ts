@@ -4,7 +4,8 @@
 //
 // The leader therefore tracks what is in flight to each voter (`progress.ts`), sends a voter no more than it can take,
 // and sends again what was lost. If a proposal is still not chosen, the leader tries a new ballot, and then lets
-// another replica lead (P7).
+// another replica lead (P7). A voter that is far behind gets values only while it is needed (`withholding-steps.ts`),
+// and then votes only up to a limit (P9).
 import type { Slot } from "../../terms/ballot.js";
 
 /** What outlasts a ballot, unlike the progress of the voters: above all, what was done about late proposals. */

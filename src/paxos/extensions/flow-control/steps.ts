@@ -10,6 +10,7 @@ import { quorumWithSlot } from "../health/hooks.js";
 import { transferLeadership } from "../transfer/steps.js";
 import { isWitness } from "../witness/hooks.js";
 import { SLOWEST_BYTES_PER_MS } from "./retransmit-timeout.js";
+import { isWithheld } from "./withholding-steps.js";
 
 /** Busy disks differ somewhat by chance. A disk that is this many times slower than another has its own problem. */
 const MUCH_SLOWER = 4;
@@ -18,8 +19,7 @@ const MUCH_SLOWER = 4;
 export function resend(p: PaxosState, now: number, out: Outbox): void {
   if (!p.isLeading) return;
   for (const peer of p.others) {
-    if (!p.flows.to(peer).isBehind) continue;
-    if (p.witness.getsValues || !isWitness(p, peer)) sendMissing(p, peer, now, out);
+    if (p.flows.to(peer).isBehind && !isWithheld(p, peer)) sendMissing(p, peer, now, out);
   }
 }
 
@@ -57,6 +57,8 @@ export function watchProposals(p: PaxosState, now: number, out: Outbox): void {
 function isStuck(p: PaxosState, { proposedAt, value, votes }: Proposal, now: number): boolean {
   const timeout = 4 * p.electionMs + value.length / SLOWEST_BYTES_PER_MS;
   if (now - proposedAt <= timeout || !votes.includes(p.self)) return false;
+  // A new ballot would not help, and reads would have to wait until the proposal is recovered (P9).
+  if (p.flows.waitsForCopy) return false;
   return !p.others.some((peer) => !votes.includes(peer) && now - p.flows.to(peer).movedAt <= timeout);
 }
 

@@ -7,17 +7,22 @@ import {
   canVoteWith,
   type HealthReport,
   type HealthSurvey,
+  type SyncedPosition,
 } from "../../terms/health.js";
 import { holdersOf, isPhase1Quorum, type Membership, spareVoters } from "../../terms/membership.js";
+import { declinesVotes } from "../flow-control/hooks.js";
+import { isWitness } from "../witness/hooks.js";
 
 /** In units of T. A shorter silence may be a pause for garbage collection, which must not change the status. */
 const MAX_SILENCE = 4;
 
 /** The worst ailment of this replica. The core knows of some, and the program has told it of the others. */
-export function ownAilment({ diskSpace, health, acceptor, digests }: PaxosState): Ailment | null {
+export function ownAilment(p: PaxosState): Ailment | null {
+  const { diskSpace, health, acceptor, digests } = p;
   if (diskSpace.isFull) return "fullDisk";
   if (!canVoteWith(health.own.ailment)) return health.own.ailment;
   if (acceptor.isFreeFaulty) return "damagedLog";
+  if (declinesVotes(p)) return "tooManyVotes";
   return digests.isFenced ? "badState" : health.own.ailment;
 }
 
@@ -99,6 +104,14 @@ export function takeSurvey(p: PaxosState, now: number): HealthSurvey {
   return { toleratedFailures: Math.max(0, toleratedFailures), ailing: ailing.sort((a, b) => a.id - b.id) };
 }
 
+/** How far the other followers with a state have got. A follower has that from the leader's last heartbeat (L6). */
+export function knownPositions(p: PaxosState): SyncedPosition[] {
+  if (!p.isLeading) return (p.health.survey?.positions ?? []).filter(({ id }) => id !== p.self);
+  return [...p.heartbeats.synced]
+    .filter(([id]) => p.election.linked.has(id) && !isWitness(p, id))
+    .map(([id, syncedUpTo]) => ({ id, syncedUpTo }));
+}
+
 /** After the failures, a quorum must be left that can vote, and one voter with a state that has no ailment at all. */
 function toleratedBy(membership: Membership, ailing: readonly AilingVoter[]): number {
   const ailmentOfVoter = (voter: ReplicaId): Ailment | null =>
@@ -121,7 +134,7 @@ export function knownSurvey(p: PaxosState, now: number): HealthSurvey {
   if (p.isLeading) return takeSurvey(p, now);
   const { survey, surveyAt } = p.health;
   if (survey !== null && now - surveyAt < p.electionMs) {
-    return { ...survey, toleratedFailures: Math.min(survey.toleratedFailures, spareLinks(p)) };
+    return { toleratedFailures: Math.min(survey.toleratedFailures, spareLinks(p)), ailing: survey.ailing };
   }
   // While a cluster is being upgraded, its leader sends no survey.
   return { toleratedFailures: p.election.hearsLeader(now) ? spareLinks(p) : 0, ailing: [] };

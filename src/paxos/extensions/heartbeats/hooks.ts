@@ -5,7 +5,7 @@ import type { HealthSurvey } from "../../terms/health.js";
 import type { HeartbeatMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
 import { emptyAbove, ruleOutLostVotes } from "../damage/hooks.js";
-import { takeSurvey } from "../health/hooks.js";
+import { knownPositions, takeSurvey } from "../health/hooks.js";
 import { withLeaseRequest } from "../leases/hooks.js";
 
 /**
@@ -29,7 +29,7 @@ export function noteCommitIndexSent(p: PaxosState): void {
 /** Starts a round of heartbeats to every replica. */
 export function sendHeartbeat(p: PaxosState, now: number, out: Outbox): void {
   noteCommitIndexSent(p);
-  const survey = p.health.sendsSurvey ? takeSurvey(p, now) : null;
+  const survey = p.health.sendsSurvey ? { ...takeSurvey(p, now), positions: knownPositions(p) } : null;
   if (survey !== null) p.health.note(survey, now);
   sendRound(p, p.heartbeats.begin(now, p.heartbeatMs), p.audience, survey, now, out);
 }

@@ -110,6 +110,11 @@ export class Heartbeats {
     return null;
   }
 
+  /** When `round` was sent, or a little earlier; undefined if it is too old, or is none of this process's. */
+  sentAt(round: number): number | undefined {
+    return round > this.round ? undefined : this.sent.findLast((each) => each.round <= round)?.at;
+  }
+
   /** Counts an acknowledgement of `round`. It is ignored if the same replica has acknowledged a later round. */
   acknowledge(
     from: ReplicaId,
@@ -117,8 +122,8 @@ export class Heartbeats {
     said: { readonly damaged: boolean; readonly full: boolean; readonly syncedUpTo: Slot },
   ): void {
     if (said.syncedUpTo > (this.synced.get(from) ?? 0)) this.synced.set(from, said.syncedUpTo);
-    const sent = this.sent.findLast((each) => each.round <= round);
-    if (round > this.round || sent === undefined) return;
+    const sentAt = this.sentAt(round);
+    if (sentAt === undefined) return;
     if (round <= (this.acked.get(from) ?? 0)) return;
     this.acked.set(from, round);
     if (round > this.answeredRound) {
@@ -126,7 +131,7 @@ export class Heartbeats {
       this.answered = [];
     }
     if (round === this.answeredRound) this.answered.push(from);
-    this.#hear(from, sent.at);
+    this.#hear(from, sentAt);
     if (!said.damaged) this.asking.delete(from);
     else if (!this.asking.has(from)) this.asking.set(from, round);
     if (said.full) this.full.add(from);

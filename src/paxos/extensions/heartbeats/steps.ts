@@ -9,6 +9,7 @@ import type { Outbox } from "../../terms/outbox.js";
 import { needsNewBallot, ruleOutByHeartbeat } from "../damage/hooks.js";
 import { boostBallot } from "../damage/steps.js";
 import { onDigest, onDigests } from "../divergence/steps.js";
+import { noteHeartbeatAck } from "../flow-control/hooks.js";
 import { ownReport } from "../health/hooks.js";
 import { isBarred } from "../leases/hooks.js";
 import { countGrant, grantLease } from "../leases/steps.js";
@@ -81,6 +82,7 @@ export function onHeartbeatAck(
   const isVoter = p.others.includes(from);
   // A learner casts no votes, so its damaged log must not make the leader take a new ballot (A8).
   p.heartbeats.acknowledge(from, m.round, isVoter ? m : { ...m, damaged: false });
+  noteHeartbeatAck(p, from, m, now);
   if (m.health !== undefined) p.health.reports.set(from, m.health);
   countGrant(p, from, m);
   confirmReads(p, out);

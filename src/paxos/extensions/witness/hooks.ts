@@ -1,4 +1,8 @@
-// Who is a witness. The other extensions ask, because a witness must never lead and usually gets no values.
+// The witness. Without it, surviving one failure takes three machines that can each hold the whole state.
+//
+// A witness is a voter with a log but no state. It promises and votes like any acceptor, but never leads (W1). The
+// leader sends it values only while too few of the other voters answer (W2, `flow-control/withholding-steps.ts`). This
+// extension has no state of its own: the others ask it who is a witness.
 import type { PaxosState } from "../../state.js";
 import type { ReplicaId } from "../../terms/ballot.js";
 

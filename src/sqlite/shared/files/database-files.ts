@@ -102,6 +102,11 @@ export class DatabaseFiles {
     }
   }
 
+  /** The size of the last commit. */
+  get bytes(): number {
+    return statSync(this.folder.current, { throwIfNoEntry: false })?.size ?? 0;
+  }
+
   /** The last commit, to be read at once. */
   chunks(): Iterable<Uint8Array> {
     if (this.#lackOfSpace !== null) throw this.#lackOfSpace;

@@ -171,6 +171,10 @@ export class DurableDatabase<State extends OpenState> implements DurableState {
     return this.#commandBytes + Math.min(this.#state?.file.rows.writtenBytes ?? 0, MOST_WRITTEN_BYTES);
   }
 
+  stateBytes(): number {
+    return this.#files?.bytes ?? 0;
+  }
+
   async commit(slot: number, meta: Uint8Array): Promise<void> {
     const files = this.#opened();
     let isLogged = false;

@@ -1,0 +1,61 @@
+// The leader withholds values from some voters for as long as the others make a quorum. A witness has no use for them
+// (W2). A voter that is far behind would have to keep them in memory, and they would take its link from the values that
+// it lacks (P9). Such a voter gets all other messages. This is safe, because to withhold a value is to lose a message.
+import type { PaxosState } from "../../state.js";
+import type { ReplicaId } from "../../terms/ballot.js";
+import { canVoteWith } from "../../terms/health.js";
+import { isPhase2Quorum, type Membership } from "../../terms/membership.js";
+import { ailmentOf } from "../health/hooks.js";
+import { isWitness } from "../witness/hooks.js";
+
+/** In units of T: how long a voter may take to answer before those without values take its place. */
+const VOTER_TIMEOUT = 0.5;
+
+/** This runs once a turn, before anything is proposed. */
+export function watch(p: PaxosState, now: number): void {
+  if (!p.isLeading) return;
+  const { flows, membership, memberships } = p;
+  flows.needsAllVoters =
+    p.others.some((peer) => isSpare(p, peer)) &&
+    !(
+      hasQuorumWithoutSpares(p, membership, now) &&
+      hasQuorumWithoutSpares(p, memberships.newest.membership, now)
+    );
+  flows.waitsForCopy = flows.needsAllVoters && waitsForCopy(p, now);
+  for (const peer of p.others) {
+    const progress = flows.to(peer);
+    // A voter that counts as behind gets no new proposals. When it is needed, it gets all that are still open.
+    if (!progress.isBehind && isWithheld(p, peer)) progress.loseAll();
+  }
+}
+
+export function isWithheld(p: PaxosState, peer: ReplicaId): boolean {
+  return !p.flows.needsAllVoters && isSpare(p, peer);
+}
+
+/** Whether `voter` gets values only while it is needed. */
+function isSpare(p: PaxosState, voter: ReplicaId): boolean {
+  return isWitness(p, voter) || p.flows.others.get(voter)?.isFarBehind === true || declines(p, voter);
+}
+
+function declines(p: PaxosState, voter: ReplicaId): boolean {
+  return p.health.reports.get(voter)?.ailment === "tooManyVotes";
+}
+
+function waitsForCopy(p: PaxosState, now: number): boolean {
+  const { voters } = p.membership;
+  const voting = voters.filter((voter) => canVoteWith(ailmentOf(p, voter, now)));
+  return voters.some((voter) => declines(p, voter)) && !isPhase2Quorum(p.membership, voting);
+}
+
+/** Whether the other voters that answer are a quorum. The leader itself counts if its disk keeps up. */
+function hasQuorumWithoutSpares(p: PaxosState, membership: Membership, now: number): boolean {
+  const timeout = VOTER_TIMEOUT * p.electionMs;
+  const answering = membership.voters.filter((voter) => {
+    if (voter === p.self) return p.flows.own.age(now) <= timeout;
+    const heardAt = p.heartbeats.ackedSentAt.get(voter) ?? Number.NEGATIVE_INFINITY;
+    const isAlive = p.election.linked.has(voter) && heardAt > now - timeout;
+    return isAlive && !isSpare(p, voter) && (p.flows.others.get(voter)?.age(now) ?? 0) <= timeout;
+  });
+  return isPhase2Quorum(membership, answering);
+}

@@ -1,0 +1,101 @@
+// P9: a voter that is far behind gets values only while it is needed, and then votes up to a limit.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ELECTION_MS as T } from "../../src/paxos/teaching/host.js";
+import type { ReplicaId } from "../../src/paxos/terms/ballot.js";
+import type { Message } from "../../src/paxos/terms/message.js";
+import { CORE_SIZES } from "../../src/paxos/terms/sizes.js";
+import { Cluster } from "../core/cluster.js";
+
+const MAX_VOTES = 5;
+
+/** Replica 3 has missed some values, and cannot fetch them while `isCopying`. */
+class WithGap extends Cluster {
+  isCopying = true;
+  #written = 0;
+
+  constructor() {
+    super({ replicas: 3, autoSync: true, alpha: 2, sizes: { ...CORE_SIZES, maxVotes: MAX_VOTES } });
+    this.elect(1);
+    this.run(T);
+    this.crash(3);
+    this.write(6);
+    this.restart(3);
+    this.run(6 * T);
+  }
+
+  override post(from: ReplicaId, to: ReplicaId, message: Message, isAfterSync: boolean): void {
+    if (!this.isCopying || from !== 3 || message.kind !== "learn") super.post(from, to, message, isAfterSync);
+  }
+
+  /** Returns how many of these commands the leader has executed, each within T. */
+  write(count: number): number {
+    let executed = 0;
+    for (let i = 0; i < count; i += 1) {
+      const [leader] = this.leaders;
+      const text = `c${++this.#written}`;
+      this.propose(leader!, text);
+      if (this.run(T, () => this.hasExecuted(leader!, text))) executed += 1;
+    }
+    return executed;
+  }
+
+  get votes(): number {
+    return this.core(3).state.acceptor.votes.size;
+  }
+}
+
+test("P9: a voter that is far behind gets no values until it is needed, or has caught up", () => {
+  const cluster = new WithGap();
+  assert.equal(cluster.write(3), 3);
+  assert.equal(cluster.votes, 0);
+  cluster.isCopying = false;
+  cluster.run(20 * T);
+  cluster.isCopying = true;
+  cluster.write(1);
+  cluster.run(T / 2);
+  assert.ok(cluster.hasExecuted(3, "c10"), "it has learned the value from its own vote");
+});
+
+test("P9: at its limit it declines, the leader keeps its ballot and answers reads, and writes resume", () => {
+  const cluster = new WithGap();
+  const { ballot } = cluster.core(1);
+  cluster.crash(2);
+  assert.equal(cluster.write(MAX_VOTES + 3), MAX_VOTES);
+  cluster.run(100 * T);
+  assert.equal(cluster.votes, MAX_VOTES);
+  assert.equal(cluster.core(3).declinesVotes, true);
+  assert.deepEqual(cluster.core(1).health(cluster.now).ailing.at(-1), { id: 3, ailment: "tooManyVotes" });
+  assert.equal(cluster.core(1).ballot, ballot);
+  cluster.read(1);
+  assert.ok(cluster.run(T, () => cluster.core(1).state.reads.open.size === 0));
+  cluster.isCopying = false;
+  assert.ok(cluster.run(20 * T, () => !cluster.core(3).declinesVotes));
+  assert.equal(cluster.write(1), 1);
+});
+
+test("P9: commands whose callers give up leave the queue of a leader that waits for a copy", () => {
+  const cluster = new WithGap();
+  cluster.crash(2);
+  cluster.write(MAX_VOTES + 4);
+  const { proposer, forwarding } = cluster.core(1).state;
+  assert.equal(proposer.isWaiting, true);
+  for (const number of [...forwarding.pending.keys()]) cluster.step(1, { kind: "abandon", number });
+  assert.deepEqual([proposer.isWaiting, proposer.waitingBytes], [false, 0]);
+});
+
+test("P9: at its limit it still votes for what a new leader recovers", () => {
+  const cluster = new WithGap();
+  cluster.crash(2);
+  cluster.write(MAX_VOTES);
+  cluster.crash(1);
+  cluster.restart(2);
+  assert.ok(cluster.run(20 * T, () => cluster.hasExecuted(2, `c${6 + MAX_VOTES}`)));
+});
+
+test("P9: a voter without any room still votes at its gap, or nothing could ever be chosen", () => {
+  const cluster = new Cluster({ replicas: 3, autoSync: true, sizes: { ...CORE_SIZES, maxVotes: 0 } });
+  cluster.elect(1);
+  cluster.propose(1, "a");
+  assert.ok(cluster.run(T, () => cluster.hasExecuted(3, "a")));
+});

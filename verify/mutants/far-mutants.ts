@@ -1,0 +1,64 @@
+// Wrong readings of the rules for replicas that are far behind (L6, P9).
+import type { Mutant } from "./mutant.js";
+
+const HOOKS = "src/paxos/extensions/flow-control/hooks.ts";
+const TRIAL = { tests: "verify/sim/trials/far-voter.search.test.ts" };
+
+export const FAR_MUTANTS: readonly Mutant[] = [
+  {
+    name: "L6",
+    what: "the log is compacted although a replica is still reading it",
+    file: "src/library/replica/snapshots/state-transfer.ts",
+    find: "Math.min(read, this.#sender.keepFrom);",
+    replace: "this.#sender.keepFrom;",
+    caughtBy: { search: "cluster", scenario: "far-voter", check: "copiesOnce" },
+  },
+  {
+    name: "L6 followers",
+    what: "only the leader keeps the log for a replica that is reading it",
+    file: "src/paxos/extensions/heartbeats/hooks.ts",
+    find: "positions: knownPositions(p)",
+    replace: "positions: []",
+    caughtBy: TRIAL,
+  },
+  {
+    name: "P9 withheld",
+    what: "a voter that is far behind gets all values although it is not needed",
+    file: "src/paxos/extensions/flow-control/progress.ts",
+    find: "at - this.goal.since > FAR_LAG * electionMs",
+    replace: "false",
+    caughtBy: { search: "cluster", scenario: "far-voter", check: "withholds" },
+  },
+  {
+    name: "P9 unbounded",
+    what: "a voter that is far behind keeps any number of votes",
+    file: HOOKS,
+    find: "acceptor.voteBytes < sizes.maxVoteBytes",
+    replace: "true",
+    caughtBy: TRIAL,
+  },
+  {
+    name: "P9 claimed",
+    what: "an acceptor acknowledges the slots in which it has declined to vote",
+    file: "src/paxos/steps/phase-2.ts",
+    find: "slot <= lastSlot; slot += 1)\n        slots.push(slot);",
+    replace: "slot < m.firstSlot + m.values.length; slot += 1)\n        slots.push(slot);",
+    caughtBy: { search: "walks", check: "persistBeforeSend" },
+  },
+  {
+    name: "P9 gap",
+    what: "an acceptor at its limit also declines the slots of its gap",
+    file: HOOKS,
+    find: "p.contiguousAt(acceptor.promised) + memberships.alpha",
+    replace: "0",
+    caughtBy: { tests: "test/traps/far-behind.test.ts" },
+  },
+  {
+    name: "P9 reads",
+    what: "a leader takes new ballots while it waits for a voter's copy, and so answers no reads",
+    file: "src/paxos/extensions/flow-control/steps.ts",
+    find: "if (p.flows.waitsForCopy)",
+    replace: "if (false)",
+    caughtBy: { tests: "test/traps/far-behind.test.ts" },
+  },
+];
