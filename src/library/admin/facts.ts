@@ -60,8 +60,10 @@ export interface CommandReport {
   readonly health?: { readonly problem: string | null };
   readonly againstOwning?: readonly Reason[];
   readonly againstServing?: readonly Reason[];
-  /** Release 0.9.0 lacks it. */
+  /** Release 0.9.0 has none of the fields from here on. */
   readonly lastEnd?: CommandEnd;
+  /** Its machine keeps a copy and votes, but never runs the command. */
+  readonly neverOwns?: true;
 }
 
 export interface MemberName {

@@ -21,9 +21,11 @@ export function healthText({ leader, toleratedFailures }: Overview): string {
 }
 
 export function ailingTexts({ ailingVoters = [], members }: Overview): string[] {
-  return ailingVoters.map(({ id, text }) => {
-    const member = members.find((one) => one.id === id) ?? { id, name: "" };
-    return `The cluster cannot count on ${memberLabel(member)}: ${printableLine(text)}.`;
+  return ailingVoters.flatMap(({ id, ailment, text }) => {
+    const member = members.find((one) => one.id === id);
+    // Nothing is wrong with a machine that is not meant to take over, and `commandTexts` names it.
+    if (ailment === "unfit" && member?.command?.neverOwns) return [];
+    return `The cluster cannot count on ${memberLabel(member ?? { id, name: "" })}: ${printableLine(text)}.`;
   });
 }
 
@@ -58,11 +60,16 @@ export function commandTexts({ members }: Overview): string[] {
   return [
     ...(texts.length > 0 ? texts : ["No replica that answers runs the command."]),
     ...lastEndText(members),
-    ...unfitText(
+    ...listText(
+      "Set never to own the volume",
+      members.filter(({ command }) => command?.neverOwns),
+    ),
+    // The reasons themselves are among the alarms of these members.
+    ...listText(
       "Unfit to own the volume",
       members.filter(({ command }) => command?.againstOwning?.length),
     ),
-    ...unfitText(
+    ...listText(
       "Unable to serve clients",
       members.filter(({ command }) => command?.againstServing?.length),
     ),
@@ -97,8 +104,7 @@ function lastEndText(members: readonly MemberOverview[]): string[] {
   ];
 }
 
-/** The reasons themselves are among the alarms of those members. */
-function unfitText(what: string, members: readonly MemberName[]): string[] {
+function listText(what: string, members: readonly MemberName[]): string[] {
   return members.length === 0 ? [] : [`${what}: ${members.map(memberLabel).join(", ")}.`];
 }
 
