@@ -49,3 +49,28 @@ test("supervisors of the previous release are replaced one by one, and take turn
     assert.match(stdout, new RegExp(`last ended .* \\(h${last}\\).*: it was stopped for a handover`));
   });
 });
+
+test("a machine with --never-own lets two servers of the previous release fail over", () => {
+  const previous = earlierRelease(PREVIOUS_RELEASE);
+  return keepsConfirmedWrites(SQLITE_PROGRAM, async (hosts, untilMoreAreConfirmed) => {
+    const servers = [1, 2];
+    hosts.program = previous;
+    for (const host of HOSTS) hosts.start(host);
+    await hosts.untilSound();
+    await hosts.switchOver(3);
+    assert.equal(await hosts.supervisor(3).stop("SIGTERM"), 0, hosts.logs);
+    hosts.program = PROGRAM;
+    // It would not start with this user, which does not exist.
+    const third = hosts.start(3, ["--never-own", "--user", "no-such-user"]);
+    await hosts.untilSound();
+    await untilMoreAreConfirmed(3);
+
+    const owner = await hosts.owner(servers);
+    assert.notEqual((await hosts.admin(owner, "switchover", "h3")).status, 0);
+    assert.match((await hosts.admin(3, "switchover", "h3")).stderr, /runs with --never-own/);
+    await hosts.supervisor(owner).stop("SIGKILL");
+    await hosts.owner(servers.filter((host) => host !== owner));
+    await untilMoreAreConfirmed(3);
+    assert.doesNotMatch(third.output, /owns the volume/);
+  });
+});

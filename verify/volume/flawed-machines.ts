@@ -1,6 +1,7 @@
 // Machines that cannot serve, commands that are not well, and an operator's orders (M18 to M22): as faults among
 // the others, and as trials on a calm cluster, where the outcome is certain.
 import assert from "node:assert/strict";
+import { CANDIDATE_CHECK_MS } from "../../src/volume/ownership/candidates.js";
 import { removeInOrder, setCommandStopped } from "../../src/volume/ownership/orders.js";
 import { PORT_CHECK_MS } from "../../src/volume/ownership/port-watch.js";
 import type { SupervisorPorts } from "../../src/volume/ownership/ports.js";
@@ -20,7 +21,7 @@ export const MOVE_MS = 7000;
 /** The longest timeout of any machine. An owner abstains for as long after its term. */
 export const TIMEOUT_MS = 5000;
 /** After the owner's death, with an election and the longest cleanup. */
-const FAILOVER_MS = 11_500;
+export const FAILOVER_MS = 11_500;
 
 /** What this needs of the run with the supervisors. */
 export interface Supervised {
@@ -66,8 +67,9 @@ export class FlawedMachines {
     const machine = running !== null && dice.chance(0.6) ? running.host.life.id : dice.pick(world.ids);
     const flaws = this.of(running?.host.life.id ?? machine);
     const faults = {
-      unfit: () => this.#makeUnfit(machine),
+      unfit: () => this.makeUnfit(machine),
       mistype: () => this.#mistype(machine),
+      neverOwn: () => this.restartNeverOwning(machine),
       flawedStart: () => {
         this.of(machine).ofStart = dice.pick(START_FLAWS);
         if (dice.chance(0.5)) running?.crash();
@@ -95,9 +97,7 @@ export class FlawedMachines {
       // These two go on beside the next faults.
       stop: () => this.#inBackground(() => this.#stopFor(dice.pick([0, 3000, 12_000]))),
       remove: () =>
-        this.#inBackground(() =>
-          this.#remove(machine, () => Promise.reject(new OrderFailed("it is needed"))),
-        ),
+        this.#inBackground(() => this.remove(machine, () => Promise.reject(new OrderFailed("it is needed")))),
     };
     const fault = dice.choose("flaw", Object.keys(faults) as (keyof typeof faults)[]);
     if (injects(`${fault}, aimed at machine ${machine}`)) await faults[fault]();
@@ -108,8 +108,10 @@ export class FlawedMachines {
     const { stage, commands } = this.#run;
     await this.#orders;
     commands.startMs = 0;
+    const hasHadNeverOwner = [...this.#flaws.values()].some(({ neverOwns }) => neverOwns);
     for (const [machine, flaws] of this.#flaws) {
       const needsRestart =
+        flaws.neverOwns ||
         flaws.isMistyped ||
         flaws.isBeingRemoved ||
         flaws.hasHadStuckProcess ||
@@ -118,6 +120,7 @@ export class FlawedMachines {
       Object.assign(flaws, new Flaws(this.#pathOf(machine)));
       if (needsRestart && stage.world.ids.includes(machine)) await this.#restart(machine);
     }
+    if (hasHadNeverOwner) await stage.world.sleep(CANDIDATE_CHECK_MS);
     if (commands.running?.isHung || commands.running?.isReady === false) commands.running.crash();
     for (let attempts = 0; this.#mayBeStopped; attempts += 1) {
       assert.ok(attempts < 10, "obeys: the command cannot be started");
@@ -133,7 +136,7 @@ export class FlawedMachines {
       const [owner, ...standbys] = await this.settle();
       const fit = dice.pick(standbys);
       for (const other of standbys.filter((id) => id !== fit))
-        if (dice.chance(0.5)) this.#makeUnfit(other);
+        if (dice.chance(0.5)) this.makeUnfit(other);
         else this.of(other).freeBytes = 1.5 * this.#run.stage.sizes.reservedBytes;
       this.of(owner).freeBytes = 0;
       await world.sleep(MOVE_MS + 10_000);
@@ -145,7 +148,7 @@ export class FlawedMachines {
       const { world, dice, reach } = this.#run.stage;
       const [owner, ...standbys] = await this.settle();
       const fit = dice.pick(standbys);
-      for (const other of standbys.filter((id) => id !== fit)) this.#makeUnfit(other);
+      for (const other of standbys.filter((id) => id !== fit)) this.makeUnfit(other);
       world.crash(owner);
       await world.sleep(FAILOVER_MS + 3000);
       assert.deepEqual(this.startedOn(), [fit], "fitGoesFirst: the fit machine is to take over");
@@ -154,7 +157,7 @@ export class FlawedMachines {
     allUnfit: async (): Promise<void> => {
       const { world, reach } = this.#run.stage;
       const [owner] = await this.settle();
-      for (const machine of world.ids) this.#makeUnfit(machine);
+      for (const machine of world.ids) this.makeUnfit(machine);
       await world.sleep(8000);
       assert.deepEqual(this.startedOn(), [], "leavesAlone: the command moves although no machine is fit");
       world.crash(owner);
@@ -269,7 +272,7 @@ export class FlawedMachines {
       const { running } = commands;
       const remove = async (): Promise<void> =>
         assert.ok(running!.isReleased, "removesInOrder: it has not released");
-      assert.ok(await this.#remove(owner, remove), "removesInOrder: it fails on a calm cluster");
+      assert.ok(await this.remove(owner, remove), "removesInOrder: it fails on a calm cluster");
       await stage.world.sleep(MOVE_MS);
       assert.notEqual(
         commands.running?.host.life.id ?? owner,
@@ -285,8 +288,10 @@ export class FlawedMachines {
     const { stage, commands } = this.#run;
     const { time } = stage.world;
     const deadline = time.now() + 90_000;
+    // `settle` empties the list of starts, once the last of them is that old.
     const isSteady = (): boolean =>
-      commands.running?.isReady === true && time.now() > commands.starts.at(-1)!.at + SICK_AFTER_MS;
+      commands.running?.isReady === true &&
+      commands.starts.every(({ at }) => time.now() > at + SICK_AFTER_MS);
     for (; !isSteady(); await stage.world.sleep(200))
       assert.ok(time.now() < deadline, "comesToRest: the command does not keep running on sound machines");
   }
@@ -314,7 +319,7 @@ export class FlawedMachines {
     return this.#run.commands.starts.map(({ machine }) => machine);
   }
 
-  #makeUnfit(machine: number): void {
+  makeUnfit(machine: number): void {
     if (this.#run.stage.dice.chance(0.5)) this.of(machine).cannotRun = true;
     else this.of(machine).freeBytes = 0;
   }
@@ -326,6 +331,11 @@ export class FlawedMachines {
 
   async #mistype(machine: number): Promise<void> {
     this.mistypePathOf(machine);
+    await this.#restart(machine);
+  }
+
+  async restartNeverOwning(machine: number): Promise<void> {
+    this.of(machine).neverOwns = true;
     await this.#restart(machine);
   }
 
@@ -363,7 +373,7 @@ export class FlawedMachines {
   }
 
   /** The database's own faults remove members for real. */
-  #remove(machine: number, remove: () => Promise<void>): Promise<boolean> {
+  remove(machine: number, remove: () => Promise<void>): Promise<boolean> {
     const { world, dice } = this.#run.stage;
     if (!world.ids.includes(machine)) return Promise.resolve(false);
     const member = world.life(machine).replica.options.id;

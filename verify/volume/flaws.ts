@@ -35,6 +35,8 @@ export class Flaws {
   isMistyped = false;
   ofStart: StartFlaw | null = null;
   isBeingRemoved = false;
+  /** Its next supervisor gets `--never-own`. That is no flaw, but most trials need three machines that may own. */
+  neverOwns = false;
 
   constructor(volumePath: string) {
     this.volumePath = volumePath;

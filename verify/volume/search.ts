@@ -61,6 +61,10 @@ export const search: Search = {
     "moved-link": { isSupervised: true, lastTrial: "move" },
     stopped: { isSupervised: true, lastTrial: "stop", takesBackup: true },
     removal: { isSupervised: true, lastTrial: "remove" },
+    "never-own": { isSupervised: true, lastTrial: "neverOwner", hasNeverOwner: true },
+    "never-own-successor": { isSupervised: true, lastTrial: "namedNeverOwner" },
+    "never-own-leader": { isSupervised: true, lastTrial: "leadingNeverOwner" },
+    "one-candidate": { isSupervised: true, lastTrial: "oneCandidate" },
   },
   fullCampaign: 200,
   async run(seed) {

@@ -55,6 +55,10 @@ export const VOLUME_SITUATIONS = [
   "a stopped command stays so through a failover",
   "an owner hands over before it is removed",
   "a backup is taken while the command is stopped",
+  "a machine that never owns is passed over by a switchover, a broken release, unfit servers and a removal",
+  "nobody waits for a named successor that never owns",
+  "a machine that never owns passes the leadership on",
+  "the only machine that may own has an alarm",
 ] as const;
 
 export type Reach = (situation: (typeof VOLUME_SITUATIONS)[number]) => void;

@@ -1,4 +1,5 @@
 // What both kinds of run of the search `volume` share: the database's cluster, its faults, and the checks of survival.
+import assert from "node:assert/strict";
 import type { VolumeSizes } from "../../src/volume/files/sizes.js";
 import { Faults } from "../database/faults.js";
 import { tinySizes } from "../database/tiny-sizes.js";
@@ -9,6 +10,7 @@ import type { Reach } from "./situations.js";
 import { type Past, Survival } from "./survival.js";
 
 export const ROOMY_BYTES = 1 << 30;
+const LOOK_MS = 200;
 
 export interface Backup {
   readonly bytes: Uint8Array;
@@ -58,5 +60,12 @@ export class Stage {
     // The database's own search has to reach the situations of its faults.
     this.faults = new Faults(this.world, dice.fork("faults"), () => {});
     this.survival = new Survival(dice.fork("programs"), this.reach, backup?.past);
+  }
+
+  /** Fails with `otherwise` unless the condition holds within that time. */
+  async until(isTrue: () => boolean, maxMs: number, otherwise: string): Promise<void> {
+    const { world } = this;
+    for (const deadline = world.time.now() + maxMs; !isTrue(); await world.sleep(LOOK_MS))
+      assert.ok(world.time.now() < deadline, otherwise);
   }
 }

@@ -27,10 +27,6 @@ const CAUSES: Readonly<Record<StartFlaw, CommandEnd["cause"] | null>> = {
 export function startTrials(run: Supervised, machines: FlawedMachines) {
   const { stage, commands, hasHealthCheck, startTimeoutMs } = run;
   const { world, dice, reach } = stage;
-  const untilTrue = async (isTrue: () => boolean, maxMs: number, otherwise: string): Promise<void> => {
-    for (const deadline = world.time.now() + maxMs; !isTrue(); await world.sleep(200))
-      assert.ok(world.time.now() < deadline, otherwise);
-  };
   const isReadyOn = (ids: readonly number[]): boolean =>
     commands.running?.isReady === true && ids.includes(commands.running.host.life.id);
   // Nothing tells of a hang without a health check, and nothing ends a first start without a timeout.
@@ -48,7 +44,7 @@ export function startTrials(run: Supervised, machines: FlawedMachines) {
       for (const id of standbys) if (id !== sound) machines.of(id).ofStart = dice.pick(noticedFlaws);
       commands.running!.crash();
       const turnMs = Math.max(STEP_TIMEOUT_MS, FAILURES_PER_TURN * (START_TIMEOUT_MS + RESTART_MS)) + MOVE_MS;
-      await untilTrue(
+      await stage.until(
         () => isReadyOn([sound]),
         standbys.length * turnMs,
         "findsSoundMachine: the command stays on flawed machines",
@@ -64,11 +60,11 @@ export function startTrials(run: Supervised, machines: FlawedMachines) {
       const [owner, ...standbys] = await machines.settle();
       machines.of(owner).ofStart = "cannotExecute";
       commands.running!.crash();
-      await untilTrue(() => isReadyOn(standbys), 2 * MOVE_MS, "findsSoundMachine: the command stays");
+      await stage.until(() => isReadyOn(standbys), 2 * MOVE_MS, "findsSoundMachine: the command stays");
       const [second, ...others] = await machines.settle();
       const sound = others.find((id) => id !== owner)!;
       machines.of(second).freeBytes = 0;
-      await untilTrue(() => commands.owners.length > 0, 2 * MOVE_MS, "handsOver: an unfit owner stays");
+      await stage.until(() => commands.owners.length > 0, 2 * MOVE_MS, "handsOver: an unfit owner stays");
       assert.equal(commands.owners[0], sound, "takesTurns: the machine that has just failed gets the volume");
       reach("an unfit owner passes over the machine that has failed last");
     },
@@ -80,7 +76,7 @@ export function startTrials(run: Supervised, machines: FlawedMachines) {
       machines.of(owner).ofStart = flaw;
       commands.running!.hang();
       const runMs = flaw === "hangsLater" ? SICK_AFTER_MS + VERDICT_MS : VERDICT_MS;
-      await untilTrue(
+      await stage.until(
         () => isReadyOn(standbys),
         FAILURES_PER_TURN * (runMs + 3000) + MOVE_MS,
         "restartsHung: a sick machine keeps the command",
@@ -100,13 +96,13 @@ export function startTrials(run: Supervised, machines: FlawedMachines) {
       machines.of(owner).ofStart = "neverReady";
       for (const id of standbys) machines.of(id).ofStart = "cannotExecute";
       commands.running!.hang();
-      await untilTrue(
+      await stage.until(
         () => commands.owners.includes(owner),
         3 * turnMs,
         "takesTurns: the volume does not return",
       );
       for (const id of standbys) machines.of(id).ofStart = null;
-      await untilTrue(
+      await stage.until(
         () => isReadyOn(standbys),
         turnMs + MAX_PAUSE_MS,
         "restartsHung: a sick machine keeps the command",
@@ -136,7 +132,7 @@ export function startTrials(run: Supervised, machines: FlawedMachines) {
       const [owner] = await machines.settle();
       commands.startMs = FLAWED_START_MS;
       commands.running!.hang();
-      await untilTrue(
+      await stage.until(
         () => commands.starts.length > 0,
         VERDICT_MS + RESTART_MS,
         "restartsHung: the command is not restarted",

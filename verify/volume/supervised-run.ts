@@ -25,6 +25,7 @@ import { DriftingClock } from "./drifting-clock.js";
 import { FlawedMachines, HEALTH_TIMEOUT_MS, type Supervised } from "./flawed-machines.js";
 import { Kernel } from "./kernel.js";
 import type { Host } from "./machines.js";
+import { neverOwnTrials } from "./never-own-trials.js";
 import { type Commands, SimulatedWorkplace } from "./simulated-workplace.js";
 import { type Backup, ROOMY_BYTES, type Stage } from "./stage.js";
 import { checkLastEnd, START_TIMEOUT_MS, startTrials } from "./start-trials.js";
@@ -94,6 +95,9 @@ export class SupervisedRun {
     if (isImported)
       for (let id = 1; id <= stage.world.site.settings.size; id += 1)
         if (stage.dice.decide("mistypesAfterImport", 0.7)) this.#machines.mistypePathOf(id);
+    const setUp = stage.dice.fork("third machine");
+    if (setUp.decide("hasNeverOwner", 0.2))
+      this.#machines.of(1 + setUp.below(stage.world.site.settings.size)).neverOwns = true;
     stage.onLaunch = (host) => {
       const { process, replica } = host.life;
       const onFailure = (error: Error): void => {
@@ -145,6 +149,7 @@ export class SupervisedRun {
       stopAll: () => this.#stopsTogether(),
       ...this.#machines.trials,
       ...startTrials(this.#supervised, this.#machines),
+      ...neverOwnTrials(this.#supervised, this.#machines),
     };
     await this.#untilRunning(20_000, "starts: the command does not keep running");
     this.#checkFormat();
@@ -423,7 +428,7 @@ export class SupervisedRun {
     const { world, dice, sizes } = this.#stage;
     const { hasHealthCheck, startTimeoutMs, sharesPort } = this.#supervised;
     const flaws = this.#machines.of(host.life.id);
-    const { volumePath, isMistyped } = flaws;
+    const { volumePath, isMistyped, neverOwns } = flaws;
     const clock = new DriftingClock(host.thread, dice.pick(CLOCK_RATES));
     const failoverTimeoutMs = dice.choose("failoverTimeoutMs", [
       SHORT_TIMEOUT_MS,
@@ -445,6 +450,7 @@ export class SupervisedRun {
         hostname,
         volumePath,
         isLone: false,
+        neverOwns,
         relayPort: 0,
         rootOwner: { uid: 0, gid: 0 },
         sizes,
@@ -497,6 +503,8 @@ export class SupervisedRun {
         return workplace;
       },
       report: (event) => {
+        if (neverOwns)
+          world.fail(new Error(`neverOwns: machine ${host.life.id} begins a term: ${event.kind}`));
         if (event.kind === "tookOver") epoch = event.epoch;
         if ("cause" in event && this.#mountedEpoch <= epoch) this.#checkCause(host, event.cause);
         if (event.kind === "besideVolume" && !isMistyped && !workplace?.hasMoved)

@@ -13,7 +13,7 @@ import { listenForMonitors } from "../daemon/monitor-port.js";
 import type { Daemon } from "../daemon/replica/run-daemon.js";
 import type { AllSettings } from "../daemon/settings.js";
 import { listenHost } from "../daemon/urls.js";
-import type { RunPlan } from "./plan.js";
+import type { MemberPlan } from "./plan.js";
 
 export interface Supervised {
   readonly database: Administered["control"] & PeerDatabase;
@@ -26,7 +26,7 @@ export interface Supervised {
 /** The ports stay open until the process exits. */
 export async function openAdminPorts(
   supervised: Supervised,
-  { admin, metricsUrl }: RunPlan,
+  { admin, metricsUrl }: MemberPlan,
   settings: AllSettings,
   daemon: Daemon,
 ): Promise<void> {

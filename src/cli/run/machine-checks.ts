@@ -1,7 +1,6 @@
 // Finds the problems of this machine that go into the supervisor's judgement (M18), before they cause a failed start.
 import type { Clock } from "../../base/clock.js";
 import { sleep } from "../../base/wait.js";
-import type { Forwarder, RelayProblems } from "../../volume/forward/forwarder.js";
 import type { MachineProblems } from "../../volume/ownership/ports.js";
 import type { CallC } from "../daemon/c-library.js";
 import { CommandFailed, UsageError } from "../failures.js";
@@ -18,9 +17,6 @@ import { isOfSystem, realPlace, statsOf } from "./system/places.js";
 
 const COMMAND_CHECK_MS = 5000;
 const CLEANUP_RETRY_MS = 10_000;
-const PROBE_MS = 3000;
-/** While nothing is wrong and the owner stays. Each probe costs both machines a handshake of TLS. */
-const CALM_PROBE_MS = 10_000;
 
 export class MachineChecks {
   readonly #plan: RunPlan;
@@ -28,8 +24,6 @@ export class MachineChecks {
   readonly #clock: Clock;
   readonly #warnOnce: (text: string) => void;
   #cannotRun: string | null = null;
-  #relay: RelayProblems = { claim: null, unreachable: null, mismatch: null };
-  #forwarder: Forwarder | null = null;
   /** The processes that have outlived their kill. */
   #stuck: readonly number[] = [];
   #nextCleanupAt = Number.NEGATIVE_INFINITY;
@@ -46,21 +40,14 @@ export class MachineChecks {
     this.#warnOnce = warnOnce;
   }
 
-  readonly problems = (): MachineProblems => ({
+  readonly problems = (): Omit<MachineProblems, "relay"> => ({
     cannotRun: this.#cannotRun,
     cannotMount: this.cannotMount,
     stuck:
       this.#stuck.length === 0
         ? null
         : `process ${this.#stuck[0]} of the command is still there after its kill: look at what it waits for, such as a network share, or restart the machine`,
-    // What was found with a former owner says nothing about its successor.
-    relay: this.#relay.claim === this.#forwarder?.ownerClaim ? this.#relay.unreachable : null,
   });
-
-  /** It is only an alarm, because a rolling restart that adds a port passes through it. */
-  get forwardMismatch(): string | null {
-    return this.#relay.mismatch;
-  }
 
   readonly noteStuck = (pids: readonly number[]): void => {
     this.#stuck = [...new Set([...this.#stuck, ...pids])];
@@ -142,24 +129,6 @@ export class MachineChecks {
       const problem = await this.#findCommandProblem();
       this.#cannotRun = last === null ? null : problem;
       last = problem;
-    }
-  }
-
-  /** One failure may be of an owner that has just died. */
-  async watchRelay(forwarder: Forwarder): Promise<never> {
-    this.#forwarder = forwarder;
-    for (let last = this.#relay; ; ) {
-      const found = await forwarder.probe();
-      const ifRepeated = (name: "unreachable" | "mismatch"): string | null =>
-        found.claim === last.claim && found[name] === last[name] ? found[name] : null;
-      this.#relay = {
-        claim: found.claim,
-        unreachable: ifRepeated("unreachable"),
-        mismatch: ifRepeated("mismatch"),
-      };
-      const isCalm = found.claim === last.claim && found.unreachable === null && found.mismatch === null;
-      last = found;
-      await sleep(this.#clock, isCalm ? CALM_PROBE_MS : PROBE_MS);
     }
   }
 

@@ -25,9 +25,10 @@ const SYSTEM_FOLDERS = [
 ];
 
 /** Sets `PATH` for all tools that this process runs. The inherited one may begin with the application's files. */
-export function useSystemPath(volume: string): void {
+export function useSystemPath(volume: string | null): void {
   const inherited = isRoot() ? [] : (process.env.PATH?.split(delimiter) ?? []);
-  process.env.PATH = pathOutside(volume, [...SYSTEM_FOLDERS, ...inherited].join(delimiter));
+  const path = [...SYSTEM_FOLDERS, ...inherited].join(delimiter);
+  process.env.PATH = volume === null ? path : pathOutside(volume, path);
 }
 
 /** Node.js does this only for descriptors with low numbers. */

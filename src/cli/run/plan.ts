@@ -30,23 +30,10 @@ const HOSTNAME = /^(?=.{1,64}$)\w[\w-]*(?:\.[\w-]+)*$/;
 /** It stands in for the admin port, if there is none. */
 const PLAIN_URL = parseUrl("http://localhost:1", "");
 
-export interface RunPlan extends LaunchPlan {
+/** What every supervisor needs, even with `--never-own`. */
+export interface MemberPlan {
   readonly database: DatabaseOptions;
-  /** Absolute, but with its links. */
-  readonly volume: string;
-  /** Whether the supervisor was started with its working directory in the volume. */
-  readonly hasStartedInVolume: boolean;
-  /** Throws `UsageError` if the volume must not be mounted at this path. */
-  checkPlaces(path: string): void;
   readonly forwards: readonly Forward[];
-  readonly keepsClientAddress: boolean;
-  /** Null unless it is given. */
-  readonly hostname: string | null;
-  readonly healthCheck: HealthCheck | null;
-  readonly healthTimeoutMs: number;
-  /** Null unless it is given. */
-  readonly startTimeoutMs: number | null;
-  readonly stopSignal: NodeJS.Signals;
   readonly failoverTimeoutMs: number;
   readonly shutdownTimeoutMs: number;
   /** It is null for a lone replica, or without forwarded ports. */
@@ -57,9 +44,38 @@ export interface RunPlan extends LaunchPlan {
   readonly warnings: readonly string[];
 }
 
+/** That of a supervisor which may run the command. */
+export interface RunPlan extends MemberPlan, LaunchPlan {
+  /** Absolute, but with its links. */
+  readonly volume: string;
+  /** Whether the supervisor was started with its working directory in the volume. */
+  readonly hasStartedInVolume: boolean;
+  /** Throws `UsageError` if the volume must not be mounted at this path. */
+  checkPlaces(path: string): void;
+  readonly keepsClientAddress: boolean;
+  /** Null unless it is given. */
+  readonly hostname: string | null;
+  readonly healthCheck: HealthCheck | null;
+  readonly healthTimeoutMs: number;
+  /** Null unless it is given. */
+  readonly startTimeoutMs: number | null;
+  readonly stopSignal: NodeJS.Signals;
+}
+
 /** What the supervisor's process had when it started. */
 export interface Inherited extends Pick<RunPlan, "hasStartedInVolume"> {
   readonly env: Launch["env"];
+}
+
+/** It ignores the command and its settings, so that all machines can share one file. Throws `UsageError`. */
+export function planNeverOwning(settings: AllSettings): MemberPlan {
+  const plan = planMember(settings);
+  if (plan.database.discover === undefined)
+    throw new UsageError(
+      `${settings.get("never-own")!.source} needs --discover, because another machine has to run the command`,
+    );
+  checkPlacesOfRoot(plan.database, null, []);
+  return plan;
 }
 
 /** Throws `UsageError` or `CommandFailed`. */
@@ -69,25 +85,20 @@ export function planRun(
   { env, hasStartedInVolume }: Inherited,
 ): RunPlan {
   const get = (name: string): Given => orStandard(settings, name, RUN_SETTINGS);
-  const warnings = strayWarnings(process.env, "synod run", RUN_SETTINGS);
   if (words.length === 0 || words[0] === "")
     throw new UsageError("the command is missing: put it after --, as in -- npm start");
   const volume = volumePathOf(get("volume").text, env);
-  const database = replicaOptions(settings, get("data-dir"));
+  const member = planMember(settings);
+  const { database, forwards } = member;
+  const warnings = [...member.warnings];
   checkPlaces(realPlace(volume), settings, database);
   if (database.discover === undefined)
     warnings.push(
       "without --discover, nothing is replicated: the files are only on this machine, and no other takes over",
     );
-  const forwards = forwardsIn(settings.get("forward"));
   if (forwards.length === 0)
     warnings.push(
       "without --forward, the command's clients may be told of changes that it has not synced, and a failure can lose the last of those",
-    );
-  const admin = adminOf(settings);
-  if (admin !== null && !admin.url.isSecure && !isLoopback(admin.url))
-    warnings.push(
-      `${admin.url.text} has no TLS: anyone who can read the network traffic can see the admin token and backups`,
     );
   const healthCheck = settings.get("health-check");
   if (healthCheck === undefined && settings.has("health-timeout"))
@@ -101,18 +112,34 @@ export function planRun(
   const { user } = launchPlan.launch;
   checkPlacesOfRoot(database, user, warnings);
   return {
+    ...member,
     ...launchPlan,
-    database,
     volume,
     hasStartedInVolume,
     checkPlaces: (path) => checkPlaces(path, settings, database),
-    forwards,
     keepsClientAddress: keepsClientAddress(settings.get("keep-client-address"), forwards),
     hostname: hostnameIn(settings.get("hostname")),
     healthCheck: healthCheck === undefined ? null : healthCheckIn(healthCheck, forwards),
     healthTimeoutMs: millisecondsIn(get("health-timeout"), MIN_COMMAND_TIMEOUT_MS),
     startTimeoutMs: startTimeout === undefined ? null : millisecondsIn(startTimeout, MIN_COMMAND_TIMEOUT_MS),
     stopSignal: stopSignalIn(get("stop-signal")),
+    warnings,
+  };
+}
+
+function planMember(settings: AllSettings): MemberPlan {
+  const get = (name: string): Given => orStandard(settings, name, RUN_SETTINGS);
+  const warnings = strayWarnings(process.env, "synod run", RUN_SETTINGS);
+  const database = replicaOptions(settings, get("data-dir"));
+  const forwards = forwardsIn(settings.get("forward"));
+  const admin = adminOf(settings);
+  if (admin !== null && !admin.url.isSecure && !isLoopback(admin.url))
+    warnings.push(
+      `${admin.url.text} has no TLS: anyone who can read the network traffic can see the admin token and backups`,
+    );
+  return {
+    database,
+    forwards,
     failoverTimeoutMs: millisecondsIn(get("failover-timeout"), MIN_FAILOVER_TIMEOUT_MS),
     shutdownTimeoutMs: millisecondsIn(get("shutdown-timeout"), 0),
     relay: relayOf(settings.get("relay-port"), database, forwards),
@@ -218,7 +245,7 @@ function relayOf(
   return { host, port };
 }
 
-function adminOf(settings: AllSettings): RunPlan["admin"] {
+function adminOf(settings: AllSettings): MemberPlan["admin"] {
   const url = optionalUrl(settings, "listen-admin-urls");
   const file = settings.get("admin-token-file");
   if (url === undefined && file !== undefined)

@@ -14,6 +14,8 @@ import { hidesFiles, isOfSystem, moveAside, realPlace } from "./system/places.js
 /** A warning that each client could cause is logged at most so often. */
 const REPEAT_MS = 60_000;
 const MAX_RECENT_WARNINGS = 100;
+const NO_CANDIDATES =
+  "no other machine may own the volume, so none can take the command over: add one, or restart one without --never-own";
 
 export class Reporter {
   readonly #logger: Logger;
@@ -71,12 +73,13 @@ export class Reporter {
   }
 
   /** Makes the alarms agree with the supervisor's judgement (M18), and with the state of its command. */
-  check({ term, tenure, judgement }: Supervisor, hasHealthCheck: boolean): void {
+  check({ term, tenure, judgement, lacksCandidates }: Supervisor, hasHealthCheck: boolean): void {
     const reasons = new Map(
       [...judgement.againstOwning, ...judgement.againstServing].map(({ kind, text }) => [kind, text]),
     );
     for (const kind of [...this.#reasons, ...reasons.keys()]) this.alarm(kind, reasons.get(kind) ?? null);
     this.#reasons = [...reasons.keys()];
+    this.alarm("candidates", lacksCandidates ? NO_CANDIDATES : null);
 
     const isFailing = ((term ?? tenure)?.failures ?? 0) >= FAILURES_PER_TURN;
     const how = `before it has been ready for ${QUICK_MS / 1000} s${hasHealthCheck ? ", or failing its health check" : ""}`;

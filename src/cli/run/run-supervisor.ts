@@ -18,7 +18,7 @@ import { type CallC, openCLibrary } from "../daemon/c-library.js";
 import { useFastChecksums } from "../daemon/fast-checksums.js";
 import { leaveLogBlocking } from "../daemon/log-output.js";
 import { type Daemon, runDaemon } from "../daemon/replica/run-daemon.js";
-import type { AllSettings } from "../daemon/settings.js";
+import { type AllSettings, isOn } from "../daemon/settings.js";
 import { compileEarly, keepHeapSmall, memoryLimit } from "../daemon/v8-tuning.js";
 import { CommandFailed, UsageError } from "../failures.js";
 import { hasData } from "../stored/data-dir-failure.js";
@@ -34,9 +34,10 @@ import { tryMount } from "./mount/mount.js";
 import { OperationMetrics } from "./mount/operation-metrics.js";
 import { resolveMountPoint } from "./mount/volume-place.js";
 import { closeDescriptorsOnExec, leaveVolume, useSystemPath } from "./own-process.js";
-import { planRun, type RunPlan } from "./plan.js";
+import { type MemberPlan, planNeverOwning, planRun, type RunPlan } from "./plan.js";
+import { RelayCheck } from "./relay-check.js";
 import { addVolumeMetrics, Reporter } from "./reporter.js";
-import { portsOf } from "./supervisor-ports.js";
+import { type Application, portsOf } from "./supervisor-ports.js";
 import { RoutedClientAddresses } from "./system/client-addresses.js";
 import { volumeAt } from "./system/mount-table.js";
 import { hidesFiles, isInside, notEmpty, realPlace } from "./system/places.js";
@@ -52,11 +53,16 @@ const clock = new NodeClock();
 /** That of the latest term. */
 let workplace: KeptWorkplace | null = null;
 
-interface Prepared extends RunPlan {
+interface Prepared extends MemberPlan {
   readonly call: CallC;
+  readonly settings: AllSettings;
+  /** Null with `--never-own`. */
+  readonly command: PreparedCommand | null;
+}
+
+interface PreparedCommand extends RunPlan {
   readonly cleanup: Launch | null;
   readonly cannotMount: string | null;
-  readonly settings: AllSettings;
 }
 
 export function runSupervisor(settings: AllSettings, words: readonly string[]): Promise<void> {
@@ -69,6 +75,22 @@ async function prepare(given: AllSettings, words: readonly string[]): Promise<Pr
       "synod run needs FUSE on Linux for x86-64 or Arm64: run it in such a virtual machine or container",
     );
   passSignalsOn((name) => workplace?.signal(name));
+  const neverOwn = given.get("never-own");
+  return neverOwn !== undefined && isOn(neverOwn)
+    ? prepareNeverOwning(given)
+    : prepareCandidate(given, words);
+}
+
+async function prepareNeverOwning(settings: AllSettings): Promise<Prepared> {
+  useSystemPath(null);
+  const plan = planNeverOwning(settings);
+  const call = await openSystemCalls();
+  refuseUnfinishedImport(plan.database.dataDir);
+  leaveLogBlocking(call);
+  return { ...plan, call, settings, command: null };
+}
+
+async function prepareCandidate(given: AllSettings, words: readonly string[]): Promise<Prepared> {
   const env = { ...process.env };
   if (!given.get("volume")?.text)
     throw new UsageError("--volume is missing: name the directory in which the program keeps its files");
@@ -77,12 +99,7 @@ async function prepare(given: AllSettings, words: readonly string[]): Promise<Pr
   const settings = hasStartedInVolume ? leaveVolume(given, env) : given;
   useSystemPath(volume);
   const plan = planRun(settings, words, { env, hasStartedInVolume });
-  const call = await openCLibrary().catch((error: unknown) => {
-    throw new CommandFailed(
-      `synod run needs the optional package ffi-rs (${messageOf(error)}): reinstall Synod without --omit=optional`,
-    );
-  });
-  closeDescriptorsOnExec(call);
+  const call = await openSystemCalls();
   const { dataDir, discover } = plan.database;
   const knownMembers = (await peekInto(dataDir))?.identity?.cluster?.members.length ?? 0;
   const isMember = discover !== undefined && knownMembers >= leastVotersOf(plan);
@@ -95,7 +112,17 @@ async function prepare(given: AllSettings, words: readonly string[]): Promise<Pr
     );
   if (hidesFiles(volume) && !(await hasData(dataDir))) throw notEmpty(volume, dataDir);
   leaveLogBlocking(call);
-  return { ...plan, call, cleanup, cannotMount, settings };
+  return { ...plan, call, settings, command: { ...plan, cleanup, cannotMount } };
+}
+
+async function openSystemCalls(): Promise<CallC> {
+  const call = await openCLibrary().catch((error: unknown) => {
+    throw new CommandFailed(
+      `synod run needs the optional package ffi-rs (${messageOf(error)}): reinstall Synod without --omit=optional`,
+    );
+  });
+  closeDescriptorsOnExec(call);
+  return call;
 }
 
 /**
@@ -134,11 +161,13 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   const checksumModule = await useFastChecksums().catch(
     (error: unknown) => void logger.debug({ error }, "using zlib for checksums, which is slower"),
   );
-  const reporter = new Reporter(logger, plan.volume, (alarm, isRaised) => database.setAlarm(alarm, isRaised));
-  const { forwards, call } = plan;
+  const { forwards, call, command } = plan;
+  const reporter = new Reporter(logger, command?.volume ?? "", (alarm, isRaised) =>
+    database.setAlarm(alarm, isRaised),
+  );
   const shared = { maxConnections: connectionsPerPort(forwards.length + 1), warn: reporter.warnRarely };
   const relay = plan.relay && (await Relay.open({ ...shared, place: plan.relay, tls: tls! }));
-  const clientAddresses = plan.keepsClientAddress
+  const clientAddresses = command?.keepsClientAddress
     ? new RoutedClientAddresses(call, forwards, reporter.warnRarely)
     : null;
   const forwarder = new Forwarder({
@@ -152,12 +181,8 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   });
   await forwarder.listen();
   await clientAddresses?.open();
-  // An engine may have restarted its container with the machine. If it is not up yet, the replica is needed anyway.
-  const problem = plan.cleanup && (await runCleanup(plan.cleanup, { isDetached: true }));
-  if (problem !== null) logger.warn({}, problem);
-  const isCleanupLeftOut = plan.cleanup === null && plan.cleanupLine !== null;
-  if (isCleanupLeftOut)
-    logger.warn({}, "--cleanup has not run yet, because the command's variables or directory cannot be read");
+  const application = command && (await openApplication(command, call, reporter));
+  const relayCheck = new RelayCheck(forwarder, clock);
   const database = openSupervisedDatabase(
     { ...plan.database, maxAgeMs: MAX_AGE_MS, tls, logger, metrics },
     checksumModule,
@@ -171,13 +196,10 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     supervised.isStopping = true;
     forwarder.stopListening();
   });
-  const checks = new MachineChecks(plan, call, clock, reporter.warnOnce);
-  checks.cannotMount = plan.cannotMount;
-  checks.isCleanupOwed = problem !== null || isCleanupLeftOut;
   const untilReady = async (): Promise<void> => {
-    checks.clearMountPoint();
+    application?.checks.clearMountPoint();
     await openAdminPorts(supervised, plan, plan.settings, daemon);
-    await checks.checkCommand();
+    await application?.checks.checkCommand();
     await database.ready();
     await untilReplicated(database, plan, reporter);
   };
@@ -187,13 +209,13 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     const onMounted = (mounted: KeptWorkplace): void => {
       workplace = mounted;
     };
-    const ports = portsOf(plan, {
+    const ports = portsOf(plan, application, {
       call,
       clock,
       database,
       relayPort: relay?.port ?? 0,
+      relayCheck,
       reporter,
-      checks,
       observer: new OperationMetrics(clock, metrics, {
         warn: reporter.warnRarely,
         info: (text) => logger.info({}, text),
@@ -205,13 +227,14 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     supervised.supervisor = supervisor;
     forwarder.serve(supervisor, ports.peers);
     const watching = [
-      keepReporting(plan, supervisor, checks, reporter, forwarder),
-      checks.watchCommand(),
-      checks.watchRelay(forwarder),
+      keepReporting(supervisor, application, relayCheck, reporter, forwarder),
+      relayCheck.watch(),
+      ...(application === null ? [] : [application.checks.watchCommand()]),
     ];
     await Promise.race([crashed, supervise(supervisor, daemon), ...watching]);
     // A command that dies of its stop signal has done what it was asked to.
-    if (supervised.isStopping && process.exitCode === statusOfSignal(plan.stopSignal)) process.exitCode = 0;
+    if (supervised.isStopping && command !== null && process.exitCode === statusOfSignal(command.stopSignal))
+      process.exitCode = 0;
   } catch (error) {
     throw error instanceof NotAVolume
       ? new CommandFailed(`${plan.database.dataDir}: ${error.message}`)
@@ -223,14 +246,32 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
   }
 }
 
-function leastVotersOf(plan: RunPlan): number {
+/** Runs the first cleanup, because an engine may have restarted its container with the machine. */
+async function openApplication(
+  plan: PreparedCommand,
+  call: CallC,
+  { warnOnce }: Reporter,
+): Promise<Application> {
+  // If the engine is not up yet, the replica is needed anyway.
+  const problem = plan.cleanup && (await runCleanup(plan.cleanup, { isDetached: true }));
+  if (problem !== null) warnOnce(problem);
+  const isCleanupLeftOut = plan.cleanup === null && plan.cleanupLine !== null;
+  if (isCleanupLeftOut)
+    warnOnce("--cleanup has not run yet, because the command's variables or directory cannot be read");
+  const checks = new MachineChecks(plan, call, clock, warnOnce);
+  checks.cannotMount = plan.cannotMount;
+  checks.isCleanupOwed = problem !== null || isCleanupLeftOut;
+  return { plan, checks };
+}
+
+function leastVotersOf(plan: MemberPlan): number {
   return Math.min(2, plan.database.discover?.size ?? 1);
 }
 
 /** After an import or a restore, one disk is a majority until another replica has copied the volume. */
 async function untilReplicated(
   database: ReplicatedDatabase,
-  plan: RunPlan,
+  plan: MemberPlan,
   reporter: Reporter,
 ): Promise<void> {
   while (database.members().filter(({ isVoter }) => isVoter).length < leastVotersOf(plan)) {
@@ -244,7 +285,12 @@ async function untilReplicated(
 async function supervise(supervisor: Supervisor, daemon: Daemon): Promise<void> {
   addVolumeMetrics(daemon.metrics, supervisor);
   void daemon.stop.then(() => supervisor.stop());
-  daemon.logger.info({}, "ready to run the command, or to stand by");
+  daemon.logger.info(
+    {},
+    supervisor.report().neverOwns
+      ? "ready to keep a copy and to vote, and never to run the command"
+      : "ready to run the command, or to stand by",
+  );
   void daemon.systemd.ready();
   process.exitCode = (await supervisor.ended) ?? 0;
   if (supervisor.hasStoppedBadly)
@@ -254,22 +300,29 @@ async function supervise(supervisor: Supervisor, daemon: Daemon): Promise<void> 
 }
 
 async function keepReporting(
-  plan: RunPlan,
   supervisor: Supervisor,
-  checks: MachineChecks,
+  application: Application | null,
+  relayCheck: RelayCheck,
   reporter: Reporter,
   forwarder: Forwarder,
 ): Promise<never> {
   for (; ; await sleep(clock, CHECK_MS)) {
-    checks.recheckStuck();
-    if (supervisor.term === null) {
-      checks.recheckMount();
-      checks.clearMountPoint();
-      reporter.checkHiddenFiles();
-      if (supervisor.isPortTaken) await checks.retryCleanup();
-    }
-    reporter.check(supervisor, plan.healthCheck !== null);
-    reporter.alarm("forwards", checks.forwardMismatch);
+    if (application !== null) await recheckMachine(supervisor, application.checks, reporter);
+    reporter.check(supervisor, application !== null && application.plan.healthCheck !== null);
+    reporter.alarm("forwards", relayCheck.mismatch);
     reporter.alarm("firewall", forwarder.firewallAlarm);
   }
+}
+
+async function recheckMachine(
+  supervisor: Supervisor,
+  checks: MachineChecks,
+  reporter: Reporter,
+): Promise<void> {
+  checks.recheckStuck();
+  if (supervisor.term !== null) return;
+  checks.recheckMount();
+  checks.clearMountPoint();
+  reporter.checkHiddenFiles();
+  if (supervisor.isPortTaken) await checks.retryCleanup();
 }

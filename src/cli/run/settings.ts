@@ -6,7 +6,7 @@ import { type Setting, setting } from "../daemon/settings.js";
 export const STANDARD_DATA_DIR = "volume.synod";
 
 export const RUN_SETTINGS: readonly Setting[] = [
-  setting("volume", "dir", "where the replicated directory is mounted; required"),
+  setting("volume", "dir", "where the replicated directory is mounted; required, except with --never-own"),
   setting(
     "forward",
     "listen=target",
@@ -53,6 +53,14 @@ export const RUN_SETTINGS: readonly Setting[] = [
   ),
   {
     ...setting("keep-client-address", "", "as root: let the command see the address of each client"),
+    isSwitch: true,
+  },
+  {
+    ...setting(
+      "never-own",
+      "",
+      "keep a copy and vote, but never run the command; this machine then needs no application and no FUSE",
+    ),
     isSwitch: true,
   },
   setting(

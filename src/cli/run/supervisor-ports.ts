@@ -7,7 +7,7 @@ import type { ReplicatedDatabase } from "../../database/index.js";
 import { VOLUME_SIZES } from "../../volume/files/sizes.js";
 import type { Observer } from "../../volume/fuse/answers.js";
 import { type PeerDatabase, Peers } from "../../volume/ownership/peers.js";
-import type { SupervisorPorts } from "../../volume/ownership/ports.js";
+import type { Settings, SupervisorPorts } from "../../volume/ownership/ports.js";
 import { connectionTo } from "../../volume/store/database-connection.js";
 import { diskOf } from "../../volume/store/disk-space.js";
 import { ROOT } from "../../volume/store/records.js";
@@ -16,7 +16,8 @@ import { commandPortsOf } from "./command/command-ports.js";
 import { CLEANUP_TIMEOUT_MS } from "./command/shell-lines.js";
 import type { MachineChecks } from "./machine-checks.js";
 import { resolveMountPoint } from "./mount/volume-place.js";
-import type { RunPlan } from "./plan.js";
+import type { MemberPlan, RunPlan } from "./plan.js";
+import type { RelayCheck } from "./relay-check.js";
 import type { Reporter } from "./reporter.js";
 import { suspensionOf } from "./system/machine-clock.js";
 import { canWrite, only } from "./system/path-owners.js";
@@ -27,28 +28,57 @@ export interface Machine {
   readonly clock: Clock;
   readonly database: ReplicatedDatabase & PeerDatabase;
   readonly relayPort: number;
+  readonly relayCheck: RelayCheck;
   readonly reporter: Reporter;
-  readonly checks: MachineChecks;
   readonly observer: Observer;
   onMounted(workplace: KeptWorkplace): void;
 }
 
-export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
-  const { call, clock, database, relayPort, reporter, checks, observer } = machine;
-  const { launch, failoverTimeoutMs, shutdownTimeoutMs, healthTimeoutMs } = plan;
-  const { warnRarely: warn, warnOnce } = reporter;
+/** What a machine has unless it runs with `--never-own`. */
+export interface Application {
+  readonly plan: RunPlan;
+  readonly checks: MachineChecks;
+}
+
+type MemberSetting = "failoverTimeoutMs" | "shutdownTimeoutMs" | "isLone" | "relayPort" | "sizes";
+
+interface ApplicationPorts extends Pick<SupervisorPorts, "commandPorts" | "open" | "report"> {
+  readonly settings: Omit<Settings, MemberSetting>;
+  readonly problems: MachineChecks["problems"];
+}
+
+/** Such a supervisor never begins a term, so it uses no setting of the command. */
+const WITHOUT_APPLICATION: ApplicationPorts = {
+  settings: {
+    neverOwns: true,
+    cleanupTimeoutMs: 0,
+    healthTimeoutMs: null,
+    startTimeoutMs: null,
+    hostname: "",
+    volumePath: "",
+    rootOwner: { uid: 0, gid: 0 },
+  },
+  problems: () => ({ cannotRun: null, cannotMount: null, stuck: null }),
+  commandPorts: [],
+  open: () => Promise.reject(new Error("a machine with --never-own mounts nothing")),
+  report: () => {},
+};
+
+export function portsOf(
+  plan: MemberPlan,
+  application: Application | null,
+  machine: Machine,
+): SupervisorPorts {
+  const { call, clock, database, relayPort, relayCheck } = machine;
+  const ofApplication = application === null ? WITHOUT_APPLICATION : portsOfApplication(application, machine);
   return {
+    ...ofApplication,
     settings: {
-      failoverTimeoutMs,
-      shutdownTimeoutMs,
-      cleanupTimeoutMs: plan.cleanupLine === null ? 0 : CLEANUP_TIMEOUT_MS,
-      healthTimeoutMs: plan.healthCheck === null ? null : healthTimeoutMs,
-      startTimeoutMs: plan.startTimeoutMs,
-      hostname: plan.hostname ?? hostname(),
-      volumePath: plan.volume,
+      ...ofApplication.settings,
+      failoverTimeoutMs: plan.failoverTimeoutMs,
+      shutdownTimeoutMs: plan.shutdownTimeoutMs,
       isLone: plan.database.discover === undefined,
       relayPort,
-      rootOwner: launch.user ?? { uid: process.getuid!(), gid: process.getgid!() },
       sizes: VOLUME_SIZES,
     },
     clock,
@@ -57,6 +87,24 @@ export function portsOf(plan: RunPlan, machine: Machine): SupervisorPorts {
     runId: randomUUID(),
     disk: diskOf(plan.database.dataDir, clock),
     suspendedMs: suspensionOf(call),
+    problems: () => ({ ...ofApplication.problems(), relay: relayCheck.unreachable }),
+  };
+}
+
+function portsOfApplication({ plan, checks }: Application, machine: Machine): ApplicationPorts {
+  const { call, clock, reporter, observer } = machine;
+  const { launch, healthTimeoutMs } = plan;
+  const { warnRarely: warn, warnOnce } = reporter;
+  return {
+    settings: {
+      neverOwns: false,
+      cleanupTimeoutMs: plan.cleanupLine === null ? 0 : CLEANUP_TIMEOUT_MS,
+      healthTimeoutMs: plan.healthCheck === null ? null : healthTimeoutMs,
+      startTimeoutMs: plan.startTimeoutMs,
+      hostname: plan.hostname ?? hostname(),
+      volumePath: plan.volume,
+      rootOwner: launch.user ?? { uid: process.getuid!(), gid: process.getgid!() },
+    },
     problems: checks.problems,
     commandPorts: commandPortsOf(plan.forwards),
     async open(files, recorded, giveUp) {

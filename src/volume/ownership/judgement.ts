@@ -22,6 +22,8 @@ export interface Judgement {
   /** Those of them that concern a command which is running. The others concern only its next start. */
   readonly againstKeeping: readonly Reason[];
   readonly againstServing: readonly Reason[];
+  /** Whether the cluster can count on it to take the volume. */
+  readonly isFit: boolean;
   /** Whether it may be handed the volume unasked. That takes a margin, or it would soon hand the volume back. */
   readonly isWillingSuccessor: boolean;
 }
@@ -31,9 +33,14 @@ export const TOUCH_ADVICE =
 
 export function judge(
   facts: Facts,
-  { sizes, volumePath }: Pick<Settings, "sizes" | "volumePath">,
+  { sizes, volumePath, neverOwns }: Pick<Settings, "sizes" | "volumePath" | "neverOwns">,
 ): Judgement {
   const { freeBytes, missedPath, takenPort } = facts;
+  // During a failover no machine reaches an owner, and a load balancer must not drop them all.
+  const againstServing = reasonsIn({ relay: facts.hearsOwner && facts.relay });
+  // The operator has chosen this, so it is no reason for an alarm (M24).
+  if (neverOwns)
+    return { againstOwning: [], againstKeeping: [], againstServing, isFit: false, isWillingSuccessor: false };
   const againstKeeping = reasonsIn({
     littleDisk:
       freeBytes < sizes.reservedBytes &&
@@ -53,10 +60,9 @@ export function judge(
       `another process listens at ${takenPort}, so the command could not start here: stop that process, or give the command another port`,
   });
   const againstOwning = [...againstKeeping, ...againstStarting];
-  // During a failover no machine reaches an owner, and a load balancer must not drop them all.
-  const againstServing = reasonsIn({ relay: facts.hearsOwner && facts.relay });
-  const isWillingSuccessor = againstOwning.length === 0 && freeBytes >= 2 * sizes.reservedBytes;
-  return { againstOwning, againstKeeping, againstServing, isWillingSuccessor };
+  const isFit = againstOwning.length === 0;
+  const isWillingSuccessor = isFit && freeBytes >= 2 * sizes.reservedBytes;
+  return { againstOwning, againstKeeping, againstServing, isFit, isWillingSuccessor };
 }
 
 function reasonsIn(texts: Readonly<Record<string, string | false | null>>): Reason[] {

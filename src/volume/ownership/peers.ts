@@ -103,8 +103,12 @@ export class Peers {
     );
   }
 
-  /** It may come to nothing. */
-  async askToLead(): Promise<void> {
-    await this.#database.agent.moveLeader(this.self).catch(nullIfBusy);
+  get isLeader(): boolean {
+    return this.#database.status().leader === this.self;
+  }
+
+  /** Resolves with whether that member has taken the leadership. */
+  async moveLeader(to: number): Promise<boolean> {
+    return (await this.#database.agent.moveLeader(to).catch(nullIfBusy)) !== null;
   }
 }

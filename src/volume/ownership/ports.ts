@@ -26,6 +26,8 @@ export interface Settings {
   readonly startTimeoutMs: number | null;
   /** A supervisor without peers ends with its command. */
   readonly isLone: boolean;
+  /** It keeps a copy and votes, but never claims the volume (M24). */
+  readonly neverOwns: boolean;
   /** Where this supervisor takes relayed connections, or 0. */
   readonly relayPort: number;
   /** Who owns the root directory of a new volume. */

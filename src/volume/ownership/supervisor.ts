@@ -6,8 +6,10 @@ import type { CommandEnd, CommandReport, Reason } from "../../library/for-produc
 import { isPassing } from "../store/connection.js";
 import { readRuns } from "../store/last-end.js";
 import { ANYONE, readTenure, readTenureAgain, type Tenure } from "../store/tenure.js";
+import { Candidates } from "./candidates.js";
 import { type Judgement, judge } from "./judgement.js";
 import { ASK_MS, OwnerWatch } from "./owner-watch.js";
+import { keepPassingLeadership } from "./pass-leadership.js";
 import type { Answers, Question } from "./peers.js";
 import { PortWatch } from "./port-watch.js";
 import type { OwnerEvent, SupervisorPorts } from "./ports.js";
@@ -32,6 +34,7 @@ export class Supervisor {
   readonly #ports: SupervisorPorts;
   readonly #watch: OwnerWatch;
   readonly #portWatch: PortWatch;
+  readonly #candidates: Candidates;
   readonly #turns: Turns;
   readonly #stopping = newCancelController();
   #claims = 0;
@@ -44,6 +47,8 @@ export class Supervisor {
   #abstainsUntil = Number.NEGATIVE_INFINITY;
   /** Since when it could have taken the volume, if it were fit. */
   #vacantSince: number | null = null;
+  /** The named successor, if it has said that it never owns. */
+  #declinedBy: number | null = null;
   #missedPath: string | null = null;
   /** As this supervisor has last read or written it. */
   #lastEnd: CommandEnd | null = null;
@@ -62,7 +67,8 @@ export class Supervisor {
     this.#ports = ports;
     this.#watch = new OwnerWatch(ports, () => this.term?.signal.aborted === false, this.#onBroken);
     this.#portWatch = new PortWatch(ports);
-    this.#turns = new Turns(ports);
+    this.#candidates = new Candidates(ports);
+    this.#turns = new Turns(ports, this.#candidates);
     ports.peers.answerWith((question) => this.#answer(question));
     this.ended = this.#run().finally(() => {
       this.#watch.stop();
@@ -72,6 +78,20 @@ export class Supervisor {
     this.#portWatch
       .watch(this.#stopping.signal, () => (this.term?.hasRunCommand ? ports.peers.self : this.#watch.owner))
       .catch(this.#onBroken);
+    this.#candidates.watch(this.#stopping.signal).catch(this.#onBroken);
+    if (ports.settings.neverOwns)
+      keepPassingLeadership(ports, () => this.#betterLeaders, this.#stopping.signal).catch(this.#onBroken);
+  }
+
+  /** The owner comes first, because it would ask for the leadership anyway. */
+  get #betterLeaders(): number[] {
+    const { owner } = this.#watch;
+    return this.#candidates.others.sort((a, b) => Number(b === owner) - Number(a === owner));
+  }
+
+  /** Whether all other machines run with `--never-own` (M24). */
+  get lacksCandidates(): boolean {
+    return this.#candidates.areLacking;
   }
 
   /** As this supervisor has last read it, which it does only while it stands by. */
@@ -105,13 +125,13 @@ export class Supervisor {
       againstOwning,
       againstServing,
       ...(lastEnd && { lastEnd }),
+      ...(this.#ports.settings.neverOwns && { neverOwns: true }),
     };
   }
 
   #canOwn(isUnasked: boolean): boolean {
-    const { againstOwning, isWillingSuccessor } = this.judgement;
-    const isFit = isUnasked ? isWillingSuccessor : againstOwning.length === 0;
-    return !this.#stopping.signal.aborted && this.#hasRead && isFit;
+    const { isFit, isWillingSuccessor } = this.judgement;
+    return !this.#stopping.signal.aborted && this.#hasRead && (isUnasked ? isWillingSuccessor : isFit);
   }
 
   #answer(question: Question): Answers[keyof Answers] | null {
@@ -224,9 +244,9 @@ export class Supervisor {
     const { signal } = this.#stopping;
     for (let unfitReviews = 0; !signal.aborted; await sleep(this.#ports.clock, REVIEW_MS, signal)) {
       const { term } = this;
-      const reasons = term?.isOwner ? this.#reasonsToHandOver(term) : this.judgement.againstOwning;
-      this.#ports.peers.reportFitness(reasons.length === 0);
-      unfitReviews = term?.isOwner && reasons.length > 0 ? unfitReviews + 1 : 0;
+      const isFit = term?.isOwner ? this.#reasonsToHandOver(term).length === 0 : this.judgement.isFit;
+      this.#ports.peers.reportFitness(isFit);
+      unfitReviews = term?.isOwner && !isFit ? unfitReviews + 1 : 0;
       if (unfitReviews >= REVIEWS_BEFORE_HANDOVER && term!.isSettled) await this.#handOver(term!);
     }
   }
@@ -278,6 +298,8 @@ export class Supervisor {
   async #findVacancy(): Promise<{ readonly last: Tenure | null } | null> {
     try {
       const seen = await this.#read();
+      if (this.#ports.settings.neverOwns) return null;
+      await this.#checkSuccessor(seen?.successor ?? ANYONE);
       if (!this.#mayTakeOver(seen) || (await this.#yieldsTurn(seen))) return null;
       if (!(await this.#ports.peers.catchUp())) return null;
       const last = await this.#read();
@@ -303,6 +325,12 @@ export class Supervisor {
     return tenure;
   }
 
+  /** A named successor may have been restarted with `--never-own` since it has agreed (M24). */
+  async #checkSuccessor(successor: number): Promise<void> {
+    const isAnother = successor !== ANYONE && successor !== this.#ports.peers.self;
+    this.#declinedBy = isAnother && !(await this.#candidates.mayOwn(successor)) ? successor : null;
+  }
+
   /** `last` has just been read. */
   #mayTakeOver(last: Tenure | null): boolean {
     const { clock, peers } = this.#ports;
@@ -312,7 +340,7 @@ export class Supervisor {
       return false;
     }
     this.#vacantSince ??= clock.now();
-    return this.#hasWaited || this.judgement.againstOwning.length === 0;
+    return this.#hasWaited || this.judgement.isFit;
   }
 
   /** This machine may take over. */
@@ -336,6 +364,7 @@ export class Supervisor {
     const successor = last === null ? ANYONE : last.successor;
     if (this.#isAbstaining) return false;
     if (successor === null) return this.#watch.isOwnerLost;
-    return successor === ANYONE || clock.now() >= this.#seen!.since + settings.failoverTimeoutMs;
+    if (successor === ANYONE || successor === this.#declinedBy) return true;
+    return clock.now() >= this.#seen!.since + settings.failoverTimeoutMs;
   }
 }

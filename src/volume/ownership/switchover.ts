@@ -65,16 +65,19 @@ function isThere(state: CommandReport["state"] | undefined): boolean {
   return state === "running" || state === "starting" || state === "stopped";
 }
 
+function refusalOf(successor: CommandReport | null): string {
+  if (successor?.neverOwns)
+    return "that replica runs with --never-own, so the command stays where it is: choose another one";
+  const [reason] = successor?.againstOwning ?? [];
+  return reason === undefined
+    ? "that replica is down, stopping or catching up, so the command stays where it is: wait until it is ready, or choose another one"
+    : `that replica cannot own the volume, so the command stays where it is. Its reason: ${reason.text}`;
+}
+
 /** Resolves with whether an owner has agreed. */
 async function askOwnerToLeave(ports: OrderPorts, successor: number): Promise<boolean> {
-  if ((await askBriefly(ports, successor, { kind: "canOwn" })) !== true) {
-    const [reason] = (await askBriefly(ports, successor, { kind: "report" }))?.againstOwning ?? [];
-    throw new OrderFailed(
-      reason === undefined
-        ? "that replica is down, stopping or catching up, so the command stays where it is: wait until it is ready, or choose another one"
-        : `that replica cannot own the volume, so the command stays where it is. Its reason: ${reason.text}`,
-    );
-  }
+  if ((await askBriefly(ports, successor, { kind: "canOwn" })) !== true)
+    throw new OrderFailed(refusalOf(await askBriefly(ports, successor, { kind: "report" })));
   const others = ports.peers.members().filter(({ id }) => id !== successor);
   const answers = await Promise.all(
     others.map(({ id }) => askBriefly(ports, id, { kind: "leave", successor })),

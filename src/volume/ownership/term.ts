@@ -330,7 +330,7 @@ export class Term {
     let pauseMs = LEAD_CHECK_MS;
     while (!this.signal.aborted && this.#state.successor === null) {
       if (peers.isFollower) {
-        await peers.askToLead();
+        await peers.moveLeader(peers.self);
         await sleep(clock, pauseMs, this.signal);
         pauseMs = Math.min(MAX_LEAD_PAUSE_MS, 2 * pauseMs);
       } else await sleep(clock, LEAD_CHECK_MS, this.signal);

@@ -1,5 +1,6 @@
 // When the volume needs another owner, the turn goes to the fit machine whose last failure is oldest (M8).
 // Without this order, two flawed machines could pass the command back and forth while a sound one stands by.
+import type { Candidates } from "./candidates.js";
 import type { Answers } from "./peers.js";
 import type { OwnerEvent } from "./ports.js";
 import { askBriefly, type OrderPorts } from "./switchover.js";
@@ -8,11 +9,13 @@ const FAILED_TERMS: readonly OwnerEvent["kind"][] = ["mountFailed", "leftBehind"
 
 export class Turns {
   readonly #ports: OrderPorts;
+  readonly #candidates: Candidates;
   /** Null if nothing has failed here since this supervisor started. */
   #failedAt: number | null = null;
 
-  constructor(ports: OrderPorts) {
+  constructor(ports: OrderPorts, candidates: Candidates) {
     this.#ports = ports;
+    this.#candidates = candidates;
   }
 
   /** A flaw of a machine can end a term in any phase, so not only the failures of the command count. */
@@ -28,10 +31,8 @@ export class Turns {
 
   /** For an owner that chooses a successor. Those that do not answer, as with release 0.9.0, come last. */
   async othersInOrder(): Promise<number[]> {
-    const { peers } = this.#ports;
-    const others = peers.members().filter(({ id }) => id !== peers.self);
     const aged = await Promise.all(
-      others.map(async ({ id }) => {
+      this.#candidates.others.map(async (id) => {
         const failure = await askBriefly(this.#ports, id, { kind: "lastFailure" });
         return { id, ageMs: failure === null ? 0 : (failure.ageMs ?? Number.MAX_VALUE) };
       }),
@@ -44,11 +45,9 @@ export class Turns {
     const { clock, peers } = this.#ports;
     const failedAt = this.#failedAt;
     if (failedAt === null) return false;
-    const others = peers
-      .members()
-      .filter(({ id }) => id !== peers.self && id !== lostOwner && peers.isConnected(id));
+    const others = this.#candidates.others.filter((id) => id !== lostOwner && peers.isConnected(id));
     const goFirst = await Promise.all(
-      others.map(async ({ id }) => {
+      others.map(async (id) => {
         const failure = await askBriefly(this.#ports, id, { kind: "lastFailure" });
         return failure !== null && (failure.ageMs === null || failure.ageMs > clock.now() - failedAt);
       }),

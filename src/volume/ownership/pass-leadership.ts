@@ -1,0 +1,30 @@
+// A machine that never owns is usually small or far away, and every commit would pass through it while it leads. So it
+// passes the leadership on whenever another machine can take it (M24).
+import type { CancelSignal } from "../../base/cancel.js";
+import { sleep } from "../../base/wait.js";
+import type { SupervisorPorts } from "./ports.js";
+
+const CHECK_MS = 500;
+const MAX_PAUSE_MS = 30_000;
+
+/**
+ * `successors` gives the members to try, with the best one first. The pauses grow, because the cluster may keep moving
+ * the leadership back for a reason of its own, such as slow disks on the others.
+ */
+export async function keepPassingLeadership(
+  { clock, peers }: Pick<SupervisorPorts, "clock" | "peers">,
+  successors: () => readonly number[],
+  signal: CancelSignal,
+): Promise<void> {
+  let pauseMs = 0;
+  let pausedUntil = Number.NEGATIVE_INFINITY;
+  for (; !signal.aborted; await sleep(clock, CHECK_MS, signal)) {
+    if (!peers.isLeader || clock.now() < pausedUntil) continue;
+    const reachable = successors().filter((id) => peers.isConnected(id));
+    if (reachable.length === 0) continue;
+    const hasBeenCalm = clock.now() > pausedUntil + MAX_PAUSE_MS;
+    pauseMs = hasBeenCalm ? CHECK_MS : Math.min(MAX_PAUSE_MS, 2 * pauseMs);
+    for (const id of reachable) if (await peers.moveLeader(id)) break;
+    pausedUntil = clock.now() + pauseMs;
+  }
+}
