@@ -414,6 +414,22 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     caughtBy: ofOwners("statusKeepsPromise", "one-candidate"),
   },
   {
+    name: "volume late watch",
+    what: "M7: a machine that is still copying the volume does not say that it misses the owner",
+    file: "src/volume/ownership/early-watch.ts",
+    find: "watch.answer()",
+    replace: "null",
+    caughtBy: ofOwners("failsOver", "thin-restart"),
+  },
+  {
+    name: "volume firewall blamed",
+    what: "M18: a standby that lags blames the firewall for a dead owner",
+    file: SUPERVISOR,
+    find: "this.#watch.hearsOwner && this.#hasRead",
+    replace: "this.#watch.hearsOwner",
+    caughtBy: ofOwners("blamesNoFirewall", "thin-lag"),
+  },
+  {
     name: "volume lease sleeps",
     what: "M21: a lease stands still while its machine is suspended",
     file: "src/volume/ownership/lease.ts",

@@ -1,6 +1,7 @@
 // Machines that cannot serve, commands that are not well, and an operator's orders (M18 to M22): as faults among
 // the others, and as trials on a calm cluster, where the outcome is certain.
 import assert from "node:assert/strict";
+import { PAGE_SIZES } from "../../src/database/blocks/sizes.js";
 import { CANDIDATE_CHECK_MS } from "../../src/volume/ownership/candidates.js";
 import { removeInOrder, setCommandStopped } from "../../src/volume/ownership/orders.js";
 import { PORT_CHECK_MS } from "../../src/volume/ownership/port-watch.js";
@@ -10,6 +11,7 @@ import { OrderFailed } from "../../src/volume/ownership/switchover.js";
 import { KILL_TIMEOUT_MS } from "../../src/volume/ownership/term-state.js";
 import { TOUCH_TIMEOUT_MS } from "../../src/volume/ownership/touch-guard.js";
 import { ROOT } from "../../src/volume/store/records.js";
+import { untilMended } from "../database/machine-checks.js";
 import { injects } from "../search/current-run.js";
 import { Flaws, START_FLAWS, USUAL_PATH } from "./flaws.js";
 import { ABANDON_MS, type Commands, SICK_AFTER_MS, type SimulatedWorkplace } from "./simulated-workplace.js";
@@ -33,6 +35,8 @@ export interface Supervised {
   /** As in the quick start, all machines are one, so each sees the command at its own port. */
   readonly sharesPort: boolean;
   supervisorOn(machine: number): Supervisor;
+  /** Whether the latest process of that machine has got as far as its supervisor. */
+  isReady(machine: number): boolean;
   /** Whether the volume has the newest format, or will soon. */
   isUpgraded(): boolean;
   untilRunning(maxMs: number, otherwise: string): Promise<SimulatedWorkplace>;
@@ -47,6 +51,8 @@ export class FlawedMachines {
   /** As in the quick start, each machine may have a path of its own, and all are right. */
   readonly #hasOwnPaths: boolean;
   #mayBeStopped = false;
+  /** Once this is set, supervisors start with it, and with the usual timeout. */
+  batchBytes: number | null = null;
   /** Settles when the operator has given all orders. */
   #orders: Promise<unknown> = Promise.resolve();
 
@@ -332,6 +338,17 @@ export class FlawedMachines {
   async #mistype(machine: number): Promise<void> {
     this.mistypePathOf(machine);
     await this.#restart(machine);
+  }
+
+  async restartForThinLinks(batchBytes: number): Promise<void> {
+    const { world } = this.#run.stage;
+    this.batchBytes = batchBytes;
+    // As with the real sizes, a batch then travels in one piece, and nothing can pass it on a link.
+    Object.assign(world.sizes, { pieceBytes: PAGE_SIZES.pieceBytes, pieceBlocks: PAGE_SIZES.pieceBlocks });
+    for (const machine of world.ids) {
+      await this.#restart(machine);
+      await untilMended(world, () => {});
+    }
   }
 
   async restartNeverOwning(machine: number): Promise<void> {

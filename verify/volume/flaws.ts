@@ -46,12 +46,11 @@ export class Flaws {
     return this.cannotRun || this.isPortTaken || this.failsCleanup || this.ofStart === "cannotExecute";
   }
 
-  problemsAt(now: number): MachineProblems {
+  problemsAt(now: number): Omit<MachineProblems, "relay"> {
     return {
       cannotRun: this.cannotRun ? "its user cannot run the command" : null,
       cannotMount: null,
       stuck: now < this.stuckUntil ? "a process cannot be killed" : null,
-      relay: null,
     };
   }
 }

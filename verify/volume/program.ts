@@ -10,6 +10,10 @@ import type { Reach } from "./situations.js";
 
 export const MAX_WRITE_BYTES = 3 * CHUNK_BYTES;
 const MAX_POSITION = 8 * CHUNK_BYTES;
+/** An upload goes round so many files of the largest size. */
+const UPLOAD_FILES = 96;
+export const UPLOAD_BYTES = UPLOAD_FILES * MAX_POSITION;
+export const UPLOAD_WRITE_BYTES = 2 * CHUNK_BYTES;
 const MAX_PATHS = 12;
 /** Names are raw bytes, so one of these is invalid UTF-8. */
 const NAMES = ["a", "b", "c", "\xff\x01'", "n".repeat(255)];
@@ -33,6 +37,7 @@ export class Program {
   synced = 0;
   /** The owner's disk has no room, so what would grow may be refused. */
   isDiskFull = false;
+  #uploadedBytes = 0;
 
   constructor(kernel: Kernel, tree: Tree, dice: Dice, reach: Reach) {
     this.#kernel = kernel;
@@ -79,6 +84,18 @@ export class Program {
       forget: () => this.#forget(),
     };
     await actions[action]();
+  }
+
+  /** Writes the next piece of a large upload, in place of `act`. */
+  async upload(): Promise<void> {
+    const name = `upload ${Math.floor(this.#uploadedBytes / MAX_POSITION) % UPLOAD_FILES}`;
+    if ((await this.#lookUp(ROOT, name)) === undefined) await this.#createAt(ROOT, name, Mode.file | 0o644);
+    const id = this.#tree.node(ROOT).entries.get(name)!;
+    const position = this.#uploadedBytes % MAX_POSITION;
+    const bytes = Uint8Array.from({ length: UPLOAD_WRITE_BYTES }, () => this.#dice.below(256));
+    await this.#expect(null, false, this.#kernel.write(id, position, bytes, false));
+    this.history.push(this.#tree.withWrite(id, position, bytes));
+    this.#uploadedBytes += bytes.length;
   }
 
   /** It may run beside `act`. */

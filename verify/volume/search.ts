@@ -65,6 +65,8 @@ export const search: Search = {
     "never-own-successor": { isSupervised: true, lastTrial: "namedNeverOwner" },
     "never-own-leader": { isSupervised: true, lastTrial: "leadingNeverOwner" },
     "one-candidate": { isSupervised: true, lastTrial: "oneCandidate" },
+    "thin-restart": { isSupervised: true, lastTrial: "thinRestart" },
+    "thin-lag": { isSupervised: true, lastTrial: "thinLag" },
   },
   fullCampaign: 200,
   async run(seed) {

@@ -8,7 +8,7 @@ import { trace } from "../search/current-run.js";
 import type { DriftingClock } from "./drifting-clock.js";
 import type { Flaws } from "./flaws.js";
 import type { Host } from "./machines.js";
-import type { Program } from "./program.js";
+import { type Program, UPLOAD_WRITE_BYTES } from "./program.js";
 import type { Stage } from "./stage.js";
 
 /** A keeper needs up to this long for a kill. */
@@ -41,6 +41,8 @@ export interface Commands {
   startMs: number;
   /** An operator has been told that the command has stopped, and has not asked for its start. */
   isStopped: boolean;
+  /** Whichever command runs goes on with it, in place of its other work. It is null once all is written and synced. */
+  upload: { leftBytes: number; readonly pauseMs: number } | null;
   /** Also those that fail at once. */
   readonly starts: { readonly at: number; readonly machine: number }[];
   /** The machine of each term. */
@@ -299,6 +301,14 @@ export class SimulatedWorkplace implements Workplace {
     const { world } = this.#options.stage;
     const dice = this.#options.stage.dice.fork("command");
     for (let i = 0; run.isRunning && !this.#isOver && !this.isHung; i += 1) {
+      const { upload } = this.#options.commands;
+      if (upload !== null) {
+        const written = this.#writePiece(upload);
+        this.#acting = Promise.allSettled([written]);
+        await written;
+        await world.sleep(upload.pauseMs);
+        continue;
+      }
       if (!this.#isBeside && (i < MAX_ACTIONS || dice.chance(0.1))) {
         const acted = this.program.act();
         this.#acting = Promise.allSettled([acted]);
@@ -307,6 +317,15 @@ export class SimulatedWorkplace implements Workplace {
       if (dice.chance(0.4)) this.#answerClient(run);
       await world.sleep(i < MAX_ACTIONS ? dice.pick([0.5, 5, 150]) : 300);
     }
+  }
+
+  async #writePiece(upload: NonNullable<Commands["upload"]>): Promise<void> {
+    const { commands } = this.#options;
+    await this.program.upload();
+    upload.leftBytes -= UPLOAD_WRITE_BYTES;
+    if (upload.leftBytes > 0) return;
+    await this.program.sync();
+    if (commands.upload === upload) commands.upload = null;
   }
 
   /** The supervisor may read the answer much later, even after the command has ended. */

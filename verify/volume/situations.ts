@@ -59,6 +59,8 @@ export const VOLUME_SITUATIONS = [
   "nobody waits for a named successor that never owns",
   "a machine that never owns passes the leadership on",
   "the only machine that may own has an alarm",
+  "a dead owner is replaced while a restarted machine copies the volume",
+  "a dead owner is replaced while a standby lags",
 ] as const;
 
 export type Reach = (situation: (typeof VOLUME_SITUATIONS)[number]) => void;

@@ -10,6 +10,8 @@ import type { Reach } from "./situations.js";
 import { type Past, Survival } from "./survival.js";
 
 export const ROOMY_BYTES = 1 << 30;
+/** The thin links here are slower than real ones, on which the real size also takes less than a second. */
+const CATCH_UP_BYTES = 32 << 10;
 const LOOK_MS = 200;
 
 export interface Backup {
@@ -49,6 +51,7 @@ export class Stage {
       // `synod run` has no witness.
       hasWitness: !this.isSupervised && dice.decide("hasWitness", 0.25),
       sizes: tinySizes(dice.fork("sizes")),
+      catchUpBytes: CATCH_UP_BYTES,
       backups: undefined,
       launch: (process) => {
         const host = launch(this.world, process, dice.fork(`threads ${process.id}`));

@@ -2,9 +2,11 @@
 // After the faults, a calm cluster must leave its owner alone (M7), replace a dead one in time, and outlive a release
 // whose command fails at once (M8).
 import assert from "node:assert/strict";
+import { newCancelController } from "../../src/base/cancel.js";
 import { SINCE } from "../../src/base/protocol-versions.js";
 import { nullIfBusy } from "../../src/library/replica/calls/errors.js";
 import { answer } from "../../src/volume/fuse/answers.js";
+import { watchUntilReady } from "../../src/volume/ownership/early-watch.js";
 import { LeaseExpired } from "../../src/volume/ownership/lease.js";
 import { Peers } from "../../src/volume/ownership/peers.js";
 import type { OwnerEvent, SupervisorPorts } from "../../src/volume/ownership/ports.js";
@@ -30,6 +32,7 @@ import { type Commands, SimulatedWorkplace } from "./simulated-workplace.js";
 import { type Backup, ROOMY_BYTES, type Stage } from "./stage.js";
 import { checkLastEnd, START_TIMEOUT_MS, startTrials } from "./start-trials.js";
 import { describeMount } from "./survival.js";
+import { ThinLinkTrials } from "./thin-link-trials.js";
 
 const FAULTS = 5;
 const SHORT_TIMEOUT_MS = 1500;
@@ -53,6 +56,7 @@ export class SupervisedRun {
     isBroken: false,
     startMs: 0,
     isStopped: false,
+    upload: null,
     starts: [],
     owners: [],
   };
@@ -85,6 +89,7 @@ export class SupervisedRun {
       startTimeoutMs: stage.dice.decide("hasStartTimeout", 0.5) ? START_TIMEOUT_MS : null,
       sharesPort: stage.dice.decide("sharesPort", 0.3),
       supervisorOn: (machine) => this.#supervisors.get(stage.hosts.get(machine)!)!,
+      isReady: (machine) => this.#supervisors.has(stage.hosts.get(machine)!),
       isUpgraded: () => !stage.world.ids.some((id) => this.#isOld(id)),
       untilRunning: (maxMs, otherwise) => this.#untilRunning(maxMs, otherwise),
       order: (via, give) => this.#order(via, give),
@@ -109,8 +114,16 @@ export class SupervisedRun {
         () => true,
         () => false,
       );
+      const early = newCancelController();
+      const ports = {
+        clock: host.thread,
+        database: host.database,
+        settings: { failoverTimeoutMs: USUAL_TIMEOUT_MS },
+      };
+      watchUntilReady(ports, early.signal).catch(onFailure);
       isReady
         .then(host.inThread)
+        .finally(() => early.abort())
         .then((is) => is && this.#supervise(host))
         .catch(onFailure);
     };
@@ -150,6 +163,8 @@ export class SupervisedRun {
       ...this.#machines.trials,
       ...startTrials(this.#supervised, this.#machines),
       ...neverOwnTrials(this.#supervised, this.#machines),
+      ...new ThinLinkTrials(this.#supervised, this.#machines, FAILOVER_MS + this.#cleanupTimeoutMs + 2000)
+        .trials,
     };
     await this.#untilRunning(20_000, "starts: the command does not keep running");
     this.#checkFormat();
@@ -426,15 +441,15 @@ export class SupervisedRun {
 
   #supervise(host: Host): Promise<unknown> {
     const { world, dice, sizes } = this.#stage;
+    const { batchBytes } = this.#machines;
     const { hasHealthCheck, startTimeoutMs, sharesPort } = this.#supervised;
     const flaws = this.#machines.of(host.life.id);
     const { volumePath, isMistyped, neverOwns } = flaws;
     const clock = new DriftingClock(host.thread, dice.pick(CLOCK_RATES));
-    const failoverTimeoutMs = dice.choose("failoverTimeoutMs", [
-      SHORT_TIMEOUT_MS,
-      USUAL_TIMEOUT_MS,
-      USUAL_TIMEOUT_MS,
-    ]);
+    const failoverTimeoutMs =
+      batchBytes !== null
+        ? USUAL_TIMEOUT_MS
+        : dice.choose("failoverTimeoutMs", [SHORT_TIMEOUT_MS, USUAL_TIMEOUT_MS, USUAL_TIMEOUT_MS]);
     const commands = this.#commands;
     let epoch = 0;
     let workplace: SimulatedWorkplace | null = null;
@@ -453,7 +468,7 @@ export class SupervisedRun {
         neverOwns,
         relayPort: 0,
         rootOwner: { uid: 0, gid: 0 },
-        sizes,
+        sizes: { ...sizes, batchBytes: batchBytes ?? sizes.batchBytes },
       },
       clock,
       connection: host.connect(),
@@ -464,7 +479,7 @@ export class SupervisedRun {
         return { totalBytes: ROOMY_BYTES, freeBytes: flaws.freeBytes };
       },
       suspendedMs: () => 0,
-      problems: () => flaws.problemsAt(world.time.now()),
+      problems: () => ({ ...flaws.problemsAt(world.time.now()), relay: this.#relayProblemOf(host) }),
       commandPorts: [
         {
           address: "127.0.0.1:3000",
@@ -522,6 +537,13 @@ export class SupervisedRun {
     this.#supervisors.set(host, supervisor);
     this.#ports.set(host, ports);
     return supervisor.ended;
+  }
+
+  /** A standby probes the owner that it has read of, and finds no answer at a machine that is down. */
+  #relayProblemOf(host: Host): string | null {
+    const tenure = this.#supervisors.get(host)?.tenure;
+    const isUp = this.#stage.world.serving.some(({ replica }) => replica.options.id === tenure?.member);
+    return isUp ? null : "the owner's relay port cannot be reached";
   }
 
   /** A supervisor would take the error for that of a mount. */

@@ -2,6 +2,7 @@
 //   1. `prepare`     checks all that it can before the replica joins: the settings, the command, and the mount
 //   2. `serve`       opens the ports, and starts the replica
 //   3. `supervise`   stands by, or runs the command, once the replica is ready
+import { newCancelController } from "../../base/cancel.js";
 import { messageOf } from "../../base/thrown.js";
 import { sleep } from "../../base/wait.js";
 import type { ReplicatedDatabase } from "../../database/index.js";
@@ -10,6 +11,7 @@ import { peekInto } from "../../library/node/directory/whose-directory.js";
 import { NodeClock } from "../../library/node/node-clock.js";
 import { Forwarder } from "../../volume/forward/forwarder.js";
 import { Relay } from "../../volume/forward/relay.js";
+import { watchUntilReady } from "../../volume/ownership/early-watch.js";
 import { ASK_MS } from "../../volume/ownership/owner-watch.js";
 import { Supervisor } from "../../volume/ownership/supervisor.js";
 import { MAX_AGE_MS } from "../../volume/store/database-connection.js";
@@ -203,8 +205,10 @@ async function serve(plan: Prepared, daemon: Daemon): Promise<void> {
     await database.ready();
     await untilReplicated(database, plan, reporter);
   };
+  const early = newCancelController();
   try {
-    await Promise.race([stop, crashed, untilReady()]);
+    const watched = watchUntilReady({ clock, database, settings: plan }, early.signal);
+    await Promise.race([stop, crashed, untilReady(), watched]).finally(() => early.abort());
     if (supervised.isStopping) return;
     const onMounted = (mounted: KeptWorkplace): void => {
       workplace = mounted;

@@ -13,8 +13,8 @@ export interface Facts extends MachineProblems {
   /** The address of one of the command's ports at which another program listens, or null. */
   readonly takenPort: string | null;
   readonly isBeingRemoved: boolean;
-  /** Whether another supervisor has just said that it is the owner. */
-  readonly hearsOwner: boolean;
+  /** Whether another supervisor has just said that it is the owner, and this one has read where to reach it. */
+  readonly knowsOwner: boolean;
 }
 
 export interface Judgement {
@@ -37,7 +37,7 @@ export function judge(
 ): Judgement {
   const { freeBytes, missedPath, takenPort } = facts;
   // During a failover no machine reaches an owner, and a load balancer must not drop them all.
-  const againstServing = reasonsIn({ relay: facts.hearsOwner && facts.relay });
+  const againstServing = reasonsIn({ relay: facts.knowsOwner && facts.relay });
   // The operator has chosen this, so it is no reason for an alarm (M24).
   if (neverOwns)
     return { againstOwning: [], againstKeeping: [], againstServing, isFit: false, isWillingSuccessor: false };

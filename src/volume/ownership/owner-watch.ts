@@ -2,7 +2,7 @@
 // awaits the lease, and all others unless that says yes. It tells whoever asks whether it has heard a yes lately.
 import { repeat } from "../../base/wait.js";
 import type { Answers } from "./peers.js";
-import type { SupervisorPorts } from "./ports.js";
+import type { Settings, SupervisorPorts } from "./ports.js";
 
 export const ASK_MS = 100;
 /** While the owner answers, it is asked only this often. Questions are most of what an idle supervisor does. */
@@ -12,8 +12,12 @@ const SILENCE_MS = 1000;
 /** An operator who gives a long timeout expects pauses, and a takeover would cost that whole timeout (M21). */
 const SILENCES_PER_TIMEOUT = 5;
 
+export interface WatchPorts extends Pick<SupervisorPorts, "clock" | "peers"> {
+  readonly settings: Pick<Settings, "failoverTimeoutMs">;
+}
+
 export class OwnerWatch {
-  readonly #ports: Pick<SupervisorPorts, "clock" | "peers" | "settings">;
+  readonly #ports: WatchPorts;
   readonly #isOwner: () => boolean;
   /** A supervisor that has just started has not listened for long enough. */
   #heardAt: number;
@@ -29,11 +33,7 @@ export class OwnerWatch {
   onDoubt = (): void => {};
   readonly stop: () => void;
 
-  constructor(
-    ports: Pick<SupervisorPorts, "clock" | "peers" | "settings">,
-    isOwner: () => boolean,
-    onBroken: (error: unknown) => void,
-  ) {
+  constructor(ports: WatchPorts, isOwner: () => boolean, onBroken: (error: unknown) => void) {
     this.#ports = ports;
     this.#isOwner = isOwner;
     this.#heardAt = ports.clock.now();

@@ -41,12 +41,12 @@ export type Question =
 
 export type PeerDatabase = Pick<ReplicatedDatabase, "status" | "members" | "catchUp"> & SupervisorCalls;
 
-/** Make it when the replica is ready, because discovery gives it its id only then. */
+/** Make it when the replica is ready or has a link, because discovery gives it its id only then. */
 export class Peers {
   readonly #database: PeerDatabase;
   readonly self: number;
-  /** What the replica was told last. */
-  #canOwn = true;
+  /** What the replica was told last, or null. */
+  #canOwn: boolean | null = null;
 
   constructor(database: PeerDatabase) {
     this.#database = database;

@@ -112,7 +112,8 @@ export class Supervisor {
       missedPath: this.#missedPath,
       takenPort: this.#portWatch.taken,
       isBeingRemoved: clock.now() < this.#removedUntil,
-      hearsOwner: this.#watch.hearsOwner,
+      // A standby that lags still has the address of an earlier owner, which may be dead.
+      knowsOwner: this.#watch.hearsOwner && this.#hasRead,
     };
     return judge(facts, settings);
   }

@@ -28,7 +28,7 @@ export interface ImportedFile extends Pick<Deployment, "inspect"> {
   readonly slot?: number;
 }
 
-export interface ClusterOptions extends Pick<Deployment, "sizes" | "backups"> {
+export interface ClusterOptions extends Pick<Deployment, "sizes" | "catchUpBytes" | "backups"> {
   readonly dice: Dice;
   readonly hasWitness: boolean;
   readonly imported?: ImportedFile | undefined;
@@ -88,9 +88,14 @@ export class DatabaseCluster {
 
   /** A new machine with an empty disk, which does not run yet. It may take the name and address of a retired one. */
   add(predecessor?: DatabaseMachine): DatabaseMachine {
-    const { sizes, backups, imported, launch } = this.#options;
+    const { sizes, catchUpBytes, backups, imported, launch } = this.#options;
     const number = this.#all.length + 1;
-    const deployment = { sizes, backups, ...(imported?.inspect && { inspect: imported.inspect }) };
+    const deployment = {
+      sizes,
+      catchUpBytes,
+      backups,
+      ...(imported?.inspect && { inspect: imported.inspect }),
+    };
     const name = predecessor?.name ?? nameOf(number - 1);
     const machine = new DatabaseMachine(this.site, deployment, number, name, predecessor?.address);
     machine.onDamage = (fault) => this.#noteStop(number, new StateCorrupt(fault));

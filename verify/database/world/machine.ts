@@ -15,6 +15,7 @@ import type { ThreadPlatform } from "../../../src/database/replica/workers/port.
 import { SimulatedThreads } from "../../../src/database/replica/workers/threads-for-tests.js";
 import type { BackupMedium } from "../../../src/library/node/backup/medium.js";
 import type { BackupPlan } from "../../../src/library/node/backup/plan.js";
+import { REPLICA_SIZES } from "../../../src/library/replica/sizes.js";
 import type { RestoreSource } from "../../../src/library/replica/startup/restoring.js";
 import type { ChannelEnd } from "../../../src/library/threads/thread-port.js";
 import type { ServiceLimits } from "../../../src/sql/hrana/service.js";
@@ -32,6 +33,8 @@ const NO_PROGRAM: ChannelEnd = { on: () => {}, postMessage: () => {} };
 /** What all replicas of a cluster are started with. */
 export interface Deployment {
   readonly sizes: PageSizes;
+  /** The largest answer to a replica that catches up. By default, it has the real size. */
+  readonly catchUpBytes?: number | undefined;
   readonly backups?: { readonly plan: BackupPlan; mediumOf(life: ProcessLife): BackupMedium } | undefined;
   /** Gets each replica's copy of an imported file, in place of the engine. */
   inspect?(bytes: Uint8Array): Promise<void>;
@@ -161,7 +164,7 @@ export class DatabaseMachine extends Machine {
   }
 
   #platform(process: Process, machine: PageMachine, { limits, threads }: ProgramParts): DatabasePlatform {
-    const { sizes, backups } = this.#deployment;
+    const { sizes, backups, catchUpBytes = REPLICA_SIZES.catchUpBytes } = this.#deployment;
     const { life } = process;
     const openMachine = async (): Promise<PageMachine> => {
       await machine.durable.openIn({ dataDir: "", mustSync: true, tell: (fault) => this.onDamage(fault) });
@@ -171,7 +174,12 @@ export class DatabaseMachine extends Machine {
       ofReplica: { ...process.host().platform, backupMedium: backups?.mediumOf(life) },
       limits,
       storedParts: () => ({
-        own: { ...LOG_SIZES, checksReplay: true, knownVersion: this.version },
+        own: {
+          ...LOG_SIZES,
+          sizes: { ...REPLICA_SIZES, catchUpBytes },
+          checksReplay: true,
+          knownVersion: this.version,
+        },
         machine: openMachine,
       }),
       threads:
