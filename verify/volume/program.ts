@@ -9,11 +9,12 @@ import { describeFacts, EMPTY, type Tree } from "./model.js";
 import type { Reach } from "./situations.js";
 
 export const MAX_WRITE_BYTES = 3 * CHUNK_BYTES;
+export const WRITE_STEP_BYTES = 2 * CHUNK_BYTES;
 const MAX_POSITION = 8 * CHUNK_BYTES;
 /** An upload goes round so many files of the largest size. */
 const UPLOAD_FILES = 96;
 export const UPLOAD_BYTES = UPLOAD_FILES * MAX_POSITION;
-export const UPLOAD_WRITE_BYTES = 2 * CHUNK_BYTES;
+export const UPLOAD_WRITE_BYTES = MAX_POSITION;
 const MAX_PATHS = 12;
 /** Names are raw bytes, so one of these is invalid UTF-8. */
 const NAMES = ["a", "b", "c", "\xff\x01'", "n".repeat(255)];
@@ -86,15 +87,13 @@ export class Program {
     await actions[action]();
   }
 
-  /** Writes the next piece of a large upload, in place of `act`. */
+  /** Writes the next file of a large upload, in place of `act`. */
   async upload(): Promise<void> {
     const name = `upload ${Math.floor(this.#uploadedBytes / MAX_POSITION) % UPLOAD_FILES}`;
     if ((await this.#lookUp(ROOT, name)) === undefined) await this.#createAt(ROOT, name, Mode.file | 0o644);
     const id = this.#tree.node(ROOT).entries.get(name)!;
-    const position = this.#uploadedBytes % MAX_POSITION;
     const bytes = Uint8Array.from({ length: UPLOAD_WRITE_BYTES }, () => this.#dice.below(256));
-    await this.#expect(null, false, this.#kernel.write(id, position, bytes, false));
-    this.history.push(this.#tree.withWrite(id, position, bytes));
+    await this.#writeAt(id, 0, bytes, false);
     this.#uploadedBytes += bytes.length;
   }
 
@@ -245,25 +244,35 @@ export class Program {
     const dice = this.#dice;
     const id = this.#file();
     if (id === undefined) return;
-    const before = this.#tree;
-    const end = Math.min(before.node(id).bytes.length, MAX_POSITION);
+    const end = Math.min(this.#tree.node(id).bytes.length, MAX_POSITION);
     const position = dice.chance(0.3) ? end : this.#position(MAX_POSITION);
     const first = dice.below(256);
     const bytes = Uint8Array.from(
       { length: 1 + this.#position(dice.pick([CHUNK_BYTES, MAX_WRITE_BYTES])) },
       (_, i) => first + (i % 251),
     );
+    // On a full disk, a write with `O_DSYNC` could be refused.
+    if (!(await this.#writeAt(id, position, bytes, !this.isDiskFull && dice.chance(0.1))))
+      return this.#reach("a write is refused for lack of space");
+    if (this.isDiskFull) this.#reach("a file is overwritten without space");
+    if (this.#tree.factsOf(id, ROOT).links === 0) this.#reach("a file without a name is written");
+  }
+
+  /** Resolves with false if it is refused. */
+  async #writeAt(id: number, position: number, bytes: Uint8Array, isSynced: boolean): Promise<boolean> {
+    const before = this.#tree;
     const after = before.withWrite(id, position, bytes);
-    // A write with `O_DSYNC` is stored before it is answered. On a full disk it could be refused instead.
-    const isSynced = !this.isDiskFull && dice.chance(0.1);
-    if (isSynced) this.unanswered = [after];
+    const steps: Tree[] = [];
+    for (let length = WRITE_STEP_BYTES; length < bytes.length; length += WRITE_STEP_BYTES)
+      steps.push(before.withWrite(id, position, bytes.subarray(0, length)));
+    // The steps of a large write, and all of one with `O_DSYNC`, may be stored before it is answered.
+    this.unanswered = isSynced ? [...steps, after] : steps;
     const written = await this.#expect(null, true, this.#kernel.write(id, position, bytes, isSynced));
     this.unanswered = [];
-    if (written === null) return this.#reach("a write is refused for lack of space");
-    this.history.push(after);
+    if (written === null) return false;
+    this.history.push(...steps, after);
     if (isSynced) this.synced = this.history.length - 1;
-    if (this.isDiskFull) this.#reach("a file is overwritten without space");
-    if (after.factsOf(id, ROOT).links === 0) this.#reach("a file without a name is written");
+    return true;
   }
 
   async #truncate(): Promise<void> {

@@ -67,6 +67,9 @@ export const search: Search = {
     "one-candidate": { isSupervised: true, lastTrial: "oneCandidate" },
     "thin-restart": { isSupervised: true, lastTrial: "thinRestart" },
     "thin-lag": { isSupervised: true, lastTrial: "thinLag" },
+    "thin-upload": { isSupervised: true, lastTrial: "thinUpload", isOwnerThin: true, hasHealthCheck: true },
+    "thin-cut": { isSupervised: true, lastTrial: "thinCut", lagsAtCut: true },
+    "thin-swap": { isSupervised: true, lastTrial: "thinSwap" },
   },
   fullCampaign: 200,
   async run(seed) {

@@ -61,6 +61,9 @@ export const VOLUME_SITUATIONS = [
   "the only machine that may own has an alarm",
   "a dead owner is replaced while a restarted machine copies the volume",
   "a dead owner is replaced while a standby lags",
+  "an owner behind a thin link stores an upload",
+  "the command works on while the two servers are cut off from each other",
+  "a server gets the last writes from the third machine",
 ] as const;
 
 export type Reach = (situation: (typeof VOLUME_SITUATIONS)[number]) => void;

@@ -6,6 +6,7 @@ import { tinySizes } from "../database/tiny-sizes.js";
 import { DatabaseCluster } from "../database/world/cluster.js";
 import { type Dice, streamOf } from "../dice.js";
 import { type Host, launch } from "./machines.js";
+import { WRITE_STEP_BYTES } from "./program.js";
 import type { Reach } from "./situations.js";
 import { type Past, Survival } from "./survival.js";
 
@@ -41,6 +42,7 @@ export class Stage {
     this.isSupervised = backup !== undefined || dice.decide("isSupervised", 0.6);
     this.sizes = {
       batchBytes: dice.pick([2000, 10_000, 50_000]),
+      writeStepBytes: WRITE_STEP_BYTES,
       cachedBytes: dice.pick([0, 10_000, 100_000]),
       stepChunks: dice.pick([1, 2, 5]),
       reservedBytes: 1000,

@@ -1,20 +1,28 @@
 // Trials in which one machine is behind a thin link (M7, M10, M18). Each begins with a command that has run for a while
 // on a calm cluster. The log is short, so a machine that misses an upload has to copy the whole volume.
 import assert from "node:assert/strict";
+import { FORGET_MS } from "../../src/volume/files/batch-limit.js";
 import type { FlawedMachines, Supervised } from "./flawed-machines.js";
 import { type TwoServers, withNeverOwner } from "./never-own-trials.js";
-import { UPLOAD_BYTES } from "./program.js";
+import { UPLOAD_BYTES, UPLOAD_WRITE_BYTES } from "./program.js";
 
 const DELAY_MS = 20;
 /** With these rates, a copy of the uploaded files takes longer than any failover. */
 const COPY_BYTES_PER_MS = [100, 130];
 /** Each round trip of a failover may wait behind one full batch, which takes a third of a second at those rates. */
 const SMALL_BATCH_BYTES = 12 << 10;
+/** With these rates and this size, a full batch would take longer than a lease. */
+const UPLOAD_BYTES_PER_MS = [50, 70];
+const LARGE_BATCH_BYTES = 192 << 10;
+/** With this size, it takes two or three seconds, as a real one does at 3 Mbit/s. */
+const MEDIUM_BATCH_BYTES = 64 << 10;
+/** Many times a failover, so that servers which take the volume from each other show that. */
+const CUT_MS = 40_000;
 /** For a copy of the whole volume, and a failover. */
 const COPY_MS = 180_000;
 const LOOK_MS = 200;
 
-type ThinTrial = "thinRestart" | "thinLag";
+type ThinTrial = "thinRestart" | "thinLag" | "thinUpload" | "thinCut" | "thinSwap";
 
 export class ThinLinkTrials {
   readonly #run: Supervised;
@@ -59,6 +67,58 @@ export class ThinLinkTrials {
           [],
           "blamesNoFirewall: a standby that lags blames the firewall for a dead owner",
         );
+    },
+
+    thinUpload: async () => {
+      const { world, dice, reach } = this.#run.stage;
+      await this.#machines.restartForThinLinks(LARGE_BATCH_BYTES);
+      const [owner, ...standbys] = await this.#machines.settle();
+      const isOwnerThin = dice.decide("isOwnerThin", 0.7);
+      this.#thin(isOwnerThin ? owner : dice.pick(standbys), dice.pick(UPLOAD_BYTES_PER_MS));
+      // The owner's last commits were on the good link.
+      await world.sleep(FORGET_MS + 1000);
+      await this.#upload(UPLOAD_BYTES / 2, () =>
+        assert.deepEqual(this.#run.commands.owners, [], "keepsTerm: an upload ends a term without any fault"),
+      );
+      if (isOwnerThin) reach("an owner behind a thin link stores an upload");
+    },
+
+    thinCut: async () => {
+      const { stage, commands } = this.#run;
+      const { world, dice, reach } = stage;
+      const { owner, server, third } = await this.#setUp(MEDIUM_BATCH_BYTES);
+      this.#thin(third, dice.pick(UPLOAD_BYTES_PER_MS));
+      // The batches grow on the good link, so the third machine has to catch up on large entries after the cut.
+      if (dice.decide("lagsAtCut", 0.5)) await this.#upload(UPLOAD_BYTES / 4);
+      const [a, b] = [owner, server].map((id) => world.life(id).replica.options.id);
+      world.site.network.cut(a!, b!);
+      await world.sleep(dice.pick([0, 3000]));
+      commands.upload = { leftBytes: Number.POSITIVE_INFINITY, pauseMs: 0.5 };
+      await world.sleep(CUT_MS);
+      assert.ok(
+        commands.owners.length <= 1,
+        `movesOnce: after a cut between the servers, the volume goes to the machines ${commands.owners}`,
+      );
+      await this.#upload(UPLOAD_WRITE_BYTES);
+      reach("the command works on while the two servers are cut off from each other");
+    },
+
+    /** The survivor of the last writes is the third machine alone. `Survival` checks what the new owner finds. */
+    thinSwap: async () => {
+      const { stage, commands } = this.#run;
+      const { world, dice, reach } = stage;
+      const { owner, server, third } = await this.#setUp(MEDIUM_BATCH_BYTES);
+      this.#thin(third, dice.pick(UPLOAD_BYTES_PER_MS));
+      world.crash(server);
+      await this.#upload(dice.pick([UPLOAD_WRITE_BYTES, UPLOAD_BYTES / 4]));
+      world.crash(owner);
+      world.start(server);
+      await stage.until(
+        () => commands.running?.host.life.id === server,
+        COPY_MS,
+        "failsOver: a server does not take over from the copy on the third machine",
+      );
+      reach("a server gets the last writes from the third machine");
     },
   };
 

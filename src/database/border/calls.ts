@@ -136,6 +136,8 @@ export interface ReplicaCalls extends ControlCalls, SyncCalls, AgentCalls {
   applicationId(): number;
   /** The protocol version that all members know (V7), or 0 without a roster. */
   rosterVersion(): number;
+  /** The time since a slow message to or from that member has last made progress. It is infinite if none has. */
+  msSinceCarrying(member: number): number;
   /** Resolves with what that member's program answers, or with null if it does not. */
   askSupervisor(member: number, question: Uint8Array): Promise<Uint8Array | null>;
 

@@ -9,6 +9,8 @@ export interface SupervisorCalls {
   setCanTakeOver(canTakeOver: boolean): void;
   /** The protocol version that all members know (V7). */
   rosterVersion(): Promise<number>;
+  /** The time since a slow message to or from that member has last made progress. It is infinite if none has. */
+  msSinceCarrying(member: number): Promise<number>;
   /** Resolves with what that member's supervisor answers, or with null if it does not. */
   askSupervisor(member: number, question: Uint8Array): Promise<Uint8Array | null>;
   /** `answer` runs in this thread, so a supervisor that is stuck gives no answer, although its replica would. */

@@ -9,6 +9,7 @@ export function supervisorCallsOf(replica: RemoteReplica): SupervisorCalls {
     setAlarm: (alarm, isRaised) => port.tell("setAlarm", alarm, isRaised),
     setCanTakeOver: (canTakeOver) => port.tell("setCanTakeOver", canTakeOver),
     rosterVersion: () => port.ask("rosterVersion"),
+    msSinceCarrying: (member) => port.ask("msSinceCarrying", member),
     askSupervisor: (member, question) => port.ask("askSupervisor", member, question),
     answerSupervisors(answerSupervisor) {
       replica.supervisor = { answerSupervisor };

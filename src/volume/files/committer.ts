@@ -5,6 +5,7 @@ import type { Clock } from "../../base/clock.js";
 import { Batch } from "../store/batch.js";
 import { type CommitPorts, commitAsOwner } from "../store/owner-commit.js";
 import { applyCommit, type Epoch } from "../store/tables.js";
+import { BatchLimit } from "./batch-limit.js";
 import type { VolumeSizes } from "./sizes.js";
 
 /** A change that nobody waits for is committed after this time (M2). */
@@ -30,6 +31,7 @@ interface Waited {
 export class Committer {
   readonly #ports: CommitterPorts;
   readonly #epoch: number;
+  readonly #limit: BatchLimit;
   #open: Waited = { batch: new Batch(), waiters: [] };
   #inFlight: Waited | null = null;
   /**
@@ -40,6 +42,7 @@ export class Committer {
   #older = new Batch();
   #commits = 0;
   #sentAt = 0;
+  #lastCommitMs = 0;
   #timer: unknown;
   #isDue = false;
   lastInode: number;
@@ -49,6 +52,7 @@ export class Committer {
   constructor(ports: CommitterPorts, start: Epoch) {
     this.#ports = ports;
     this.#epoch = start.epoch;
+    this.#limit = new BatchLimit(2 * ports.sizes.batchBytes);
     this.lastInode = start.lastInode;
     this.freeBytes = start.freeBytes;
   }
@@ -65,20 +69,27 @@ export class Committer {
     return this.#open.batch.bytes + (this.#inFlight?.batch.bytes ?? 0);
   }
 
-  /** Whether further changes must wait for a commit (M10). */
-  get isFull(): boolean {
-    return this.#open.batch.bytes >= 2 * this.#ports.sizes.batchBytes;
+  /** What the open batch still takes before it is full. */
+  get spareBytes(): number {
+    return this.#limit.bytesAt(this.#ports.clock.now()) - this.#open.batch.bytes;
   }
 
+  /** Whether further changes must wait for a commit (M10). */
+  get isFull(): boolean {
+    return this.spareBytes <= 0;
+  }
+
+  /** On a thin link, one slow commit follows the other, so the next one counts from its start. */
   get isStalled(): boolean {
-    return this.#inFlight !== null && this.#ports.clock.now() > this.#sentAt + STALL_MS;
+    const ms = Math.max(this.#lastCommitMs, this.#ports.clock.now() - this.#sentAt);
+    return this.#inFlight !== null && ms > STALL_MS;
   }
 
   change<T>(make: (batch: Batch) => T): T {
-    const { clock, sizes } = this.#ports;
+    const { clock } = this.#ports;
     const result = make(this.#open.batch);
     this.#timer ??= clock.at(clock.now() + DELAY_MS, () => this.#commitSoon());
-    if (this.#open.batch.bytes >= sizes.batchBytes) this.#commitSoon();
+    if (this.#open.batch.bytes >= this.#limit.bytesAt(clock.now()) / 2) this.#commitSoon();
     return result;
   }
 
@@ -115,6 +126,8 @@ export class Committer {
     this.#sentAt = clock.now();
     this.#open = { batch: new Batch(), waiters: [] };
     this.#commit(sent.batch).then(() => {
+      this.#lastCommitMs = clock.now() - this.#sentAt;
+      this.#limit.noteCommit(sent.batch, this.#sentAt, clock.now());
       if (this.#recent.bytes >= sizes.cachedBytes) {
         this.#older = this.#recent;
         this.#recent = new Batch();

@@ -100,19 +100,38 @@ export class Contents {
     });
   }
 
+  /** On a thin link, one write could make too large a commit. So it is made in steps, as a large hole is (M10). */
   async write(id: number, position: number, bytes: Uint8Array): Promise<void> {
     if (position + bytes.length > MAX_FILE_BYTES) throw new FileError("EFBIG");
-    while (!(await this.#context.changing(() => this.#writeUnlessStale(id, position, bytes))))
-      await this.#sweeper.nextStep(id);
+    let done = 0;
+    do {
+      const written = await this.#context.changing(() =>
+        this.#writeStep(id, position + done, bytes.subarray(done), done > 0),
+      );
+      if (written === null) await this.#sweeper.nextStep(id);
+      else done += written;
+    } while (done < bytes.length);
   }
 
-  async #writeUnlessStale(id: number, position: number, bytes: Uint8Array): Promise<boolean> {
+  /**
+   * Resolves with how many bytes it has written, or with null if stale chunks are in the way. Only the first step can
+   * be refused for lack of space, so that a write which fails has changed nothing.
+   */
+  async #writeStep(
+    id: number,
+    position: number,
+    rest: Uint8Array,
+    hasBegun: boolean,
+  ): Promise<number | null> {
     const context = this.#context;
-    const end = position + bytes.length;
     const inode = await context.view.inode(id);
-    if (chunkCount(end) > (inode.staleFrom ?? MAX_CHUNKS)) return false;
+    if (chunkCount(position + rest.length) > (inode.staleFrom ?? MAX_CHUNKS)) return null;
+    const hasRoom = hasBegun || context.room > rest.length;
+    const { writeStepBytes } = context.ports.sizes;
+    const steps = Math.max(1, Math.floor(context.committer.spareBytes / writeStepBytes));
+    const bytes = hasRoom ? rest.subarray(0, steps * writeStepBytes) : rest;
+    const end = position + bytes.length;
     const indexes = indexesOf(position, bytes.length);
-    const hasRoom = context.room > bytes.length;
     const isPartial = (index: number): boolean =>
       index * CHUNK_BYTES < position || (index + 1) * CHUNK_BYTES > end;
     const inFile = indexes.filter((index) => index < chunkCount(inode.size));
@@ -132,7 +151,7 @@ export class Contents {
       const size = Math.max(inode.size, end);
       batch.setInode(id, { ...inode, size, chunks: plus(inode.chunks, added), mtime: now, ctime: now });
     });
-    return true;
+    return bytes.length;
   }
 
   /**

@@ -12,7 +12,7 @@ import { FileSystem } from "./file-system.js";
 /** An owner that spins never yields to a timer, so only a count can end it. */
 const MAX_READS = 1000;
 /** A commit follows each change, and each step of a sweep. */
-const SIZES = { batchBytes: 1, cachedBytes: 0, stepChunks: 1, reservedBytes: 0 };
+const SIZES = { batchBytes: 1, writeStepBytes: 64 << 10, cachedBytes: 0, stepChunks: 1, reservedBytes: 0 };
 
 function plainConnection(): Connection {
   const db = plainDatabase();

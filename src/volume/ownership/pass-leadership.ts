@@ -19,7 +19,7 @@ export async function keepPassingLeadership(
   let pauseMs = 0;
   let pausedUntil = Number.NEGATIVE_INFINITY;
   for (; !signal.aborted; await sleep(clock, CHECK_MS, signal)) {
-    if (!peers.isLeader || clock.now() < pausedUntil) continue;
+    if (peers.leader !== peers.self || clock.now() < pausedUntil) continue;
     const reachable = successors().filter((id) => peers.isConnected(id));
     if (reachable.length === 0) continue;
     const hasBeenCalm = clock.now() > pausedUntil + MAX_PAUSE_MS;

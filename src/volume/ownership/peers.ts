@@ -71,6 +71,11 @@ export class Peers {
     return this.#database.status().connected.includes(member);
   }
 
+  /** For how long the link to that member has not been busy with a slow message. */
+  msSinceCarrying(member: number): Promise<number> {
+    return this.#database.msSinceCarrying(member);
+  }
+
   /** Whether every member has a release with this feature, and can no longer go back (V7). */
   async allKnow(feature: keyof typeof SINCE): Promise<boolean> {
     return allKnow({ version: await this.#database.rosterVersion() }, feature);
@@ -103,8 +108,9 @@ export class Peers {
     );
   }
 
-  get isLeader(): boolean {
-    return this.#database.status().leader === this.self;
+  /** It is 0 if none is known. */
+  get leader(): number {
+    return this.#database.status().leader;
   }
 
   /** Resolves with whether that member has taken the leadership. */

@@ -29,6 +29,7 @@ const MAX_DRIFT = 1.05;
 const MARGIN_MS = 250;
 const LEAD_CHECK_MS = 1000;
 const MAX_LEAD_PAUSE_MS = 600_000;
+const QUIET_LINK_MS = 5000;
 /** In these, it has not outwaited its predecessor and mounted yet. */
 const EARLY_PHASES: readonly Phase[] = ["claiming", "waiting", "preparing", "mounting"];
 
@@ -323,13 +324,14 @@ export class Term {
 
   /**
    * A commit at the leader is quicker (M7). The pauses grow, because the cluster may have a reason of its own for
-   * another leader, such as a slow disk here.
+   * another leader, such as a slow disk here. It does not ask while a thin link is busy: the cluster would take the
+   * leadership away again (E8), and two changes in a row can outlast the lease.
    */
   async #keepLeading(): Promise<void> {
     const { clock, peers } = this.#ports;
     let pauseMs = LEAD_CHECK_MS;
     while (!this.signal.aborted && this.#state.successor === null) {
-      if (peers.isFollower) {
+      if (peers.isFollower && (await peers.msSinceCarrying(peers.leader)) > QUIET_LINK_MS) {
         await peers.moveLeader(peers.self);
         await sleep(clock, pauseMs, this.signal);
         pauseMs = Math.min(MAX_LEAD_PAUSE_MS, 2 * pauseMs);

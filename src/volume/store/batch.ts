@@ -15,6 +15,8 @@ export class Batch {
   readonly cuts = new Map<number, number>();
   /** A measure of the commit's work. It is 0 only if the batch is empty. */
   bytes = 0;
+  /** The part of `bytes` that stands for the chunks which cuts delete. */
+  cutBytes = 0;
 
   setInode(id: number, inode: Inode | null): void {
     if (!this.inodes.has(id)) this.bytes += ROW_BYTES + (inode?.target?.length ?? 0);
@@ -73,6 +75,7 @@ export class Batch {
   cut(id: number, from: number, rows: number): void {
     this.cuts.set(id, Math.min(from, this.cuts.get(id) ?? from));
     this.bytes += (1 + rows) * ROW_BYTES;
+    this.cutBytes += rows * ROW_BYTES;
     this.#dropFrom(id, from);
   }
 

@@ -111,6 +111,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     ...administered.agent,
     applicationId: () => applicationIdOf(context),
     rosterVersion: () => replica.roster?.version ?? 0,
+    msSinceCarrying: (member) => replica.clock.now() - replica.carriedAt(member),
     async askSupervisor(member, question) {
       const { id, connected } = replica.status();
       if (member !== id && !connected.includes(member)) return null;
