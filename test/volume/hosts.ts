@@ -109,22 +109,33 @@ export class Hosts {
     return join(this.folder, `data-${host}`);
   }
 
+  get command(): string[] {
+    const { script, shell = "bash" } = this.deployment;
+    return [shell, "-euc", `cd "$0"; ${script}`, this.volume];
+  }
+
   start(host: number, moreFlags: readonly string[] = []): Running {
-    const { flags = [], script, shell = "bash" } = this.deployment;
-    const args = [
-      ...["run", "--name", `h${host}`, "--volume", this.volume, "--data-dir", this.dataDir(host)],
+    const flags = [
+      ...["--volume", this.volume],
       ...["--discover", HOSTS.map((each) => this.address(each)).join(), "--cluster-size", "3"],
-      ...[
-        "--forward",
-        `0.0.0.0:${Port.forwarded}=127.0.0.1:${Port.command}`,
-        "--relay-port",
-        String(Port.relay),
-      ],
-      ...["--listen-admin-urls", `http://0.0.0.0:${Port.admin}`, ...flags, ...moreFlags],
-      ...["--", shell, "-euc", `cd "$0"; ${script}`, this.volume],
+      ...["--forward", `0.0.0.0:${Port.forwarded}=127.0.0.1:${Port.command}`],
+      ...["--relay-port", String(Port.relay)],
+      ...["--listen-admin-urls", `http://0.0.0.0:${Port.admin}`],
+      ...(this.deployment.flags ?? []),
+      ...moreFlags,
     ];
+    return this.#launch(host, [...flags, "--", ...this.command], {});
+  }
+
+  /** Like `start`, but these variables are all its settings, apart from its name, data directory and secrets. */
+  startWith(host: number, variables: NodeJS.ProcessEnv, command: readonly string[]): Running {
+    return this.#launch(host, ["--", ...command], variables);
+  }
+
+  #launch(host: number, words: readonly string[], variables: NodeJS.ProcessEnv): Running {
+    const args = ["run", "--name", `h${host}`, "--data-dir", this.dataDir(host), ...words];
     const running = start("nsenter", this.on(host, process.execPath, this.program, ...args), {
-      env: { ...ENV, HOST: String(host) },
+      env: { ...variables, ...ENV, HOST: String(host) },
     });
     this.#supervisors.set(host, running);
     this.#logs.push(running);
@@ -143,6 +154,14 @@ export class Hosts {
       );
     this.ip(host, ...routes("add"));
     return () => this.ip(host, ...routes("delete"));
+  }
+
+  /** Limits a host's link in both directions, to a rate such as "10mbit". */
+  limitRate(host: number, rate: string): void {
+    const limit = (device: string): string[] =>
+      `tc qdisc replace dev ${device} root tbf rate ${rate} burst 32kb latency 100ms`.split(" ");
+    execFileSync("nsenter", this.on(host, ...limit("eth0")));
+    execFileSync("nsenter", this.on(0, ...limit(`port${host}`)));
   }
 
   admin(host: number, ...words: string[]): ReturnType<typeof synod> {
