@@ -4,6 +4,7 @@ import { isIP } from "node:net";
 import type { HostPort } from "../base/host-port.js";
 import { type ClusterConfig, defaultConfig } from "../paxos/cluster/genesis.js";
 import type { LeaderOptions } from "../paxos/cluster/roster.js";
+import type { Paxos } from "../paxos/paxos.js";
 import type { GivenQuorums } from "../paxos/terms/quorum-sizes.js";
 import type { PeerTls } from "../transport/tls/peer-tls.js";
 import { type AdminOptions, type CheckedAdmin, checkAdmin } from "./admin/admin-options.js";
@@ -205,6 +206,8 @@ interface OwnProgramOptions {
   readonly reportsBlockedLoop?: boolean;
   /** There can be no other replica, so this one need not listen for a leader before it runs itself. */
   readonly leadsAtOnce?: boolean;
+  /** Gets the protocol's core when it is made. The searches look at its state. */
+  readonly onCore?: (core: Paxos) => void;
   /** Gets what neither a logger nor a listener gets. Default: it becomes a warning of the process. */
   readonly warn?: (text: string) => void;
 }

@@ -152,6 +152,7 @@ export function startReplica<Command, Result, Query, Answer>(
     makeCore(options) {
       const core = new Paxos(options);
       if (checked.own.leadsAtOnce) core.state.election.postpone(options.now, 0, 0);
+      checked.own.onCore?.(core);
       return core;
     },
     heartbeatMs: checked.heartbeatMs,

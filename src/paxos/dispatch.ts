@@ -98,8 +98,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       p.forwarding.add(event.number, event.settled, event.payload);
       return;
     case "abandon":
-      p.forwarding.drop(event.number);
-      p.proposer.dequeue(p.self, p.forwarding.incarnation, event.number);
+      forwarding.onAbandon(p, event.number);
       return;
     case "read":
       p.reads.add(event.id);

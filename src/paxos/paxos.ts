@@ -12,7 +12,7 @@ import { PaxosState } from "./legacy/state.js";
 import type { PaxosOptions } from "./state.js";
 import type { Ballot, ReplicaId, Slot } from "./terms/ballot.js";
 import type { Event } from "./terms/event.js";
-import type { HealthSurvey, SyncedPosition } from "./terms/health.js";
+import type { HealthSurvey, LogPosition } from "./terms/health.js";
 import type { Memberships } from "./terms/membership.js";
 import type { Outbox } from "./terms/outbox.js";
 import { deadlineOf, endTurn } from "./turn.js";
@@ -124,8 +124,8 @@ export class Paxos {
     return declinesVotes(this.state);
   }
 
-  /** How far the other connected replicas with a state have got, according to the leader. They need the log (L6). */
-  get positions(): readonly SyncedPosition[] {
+  /** What the other connected replicas with a state need of the log, according to the leader (L6). */
+  get positions(): readonly LogPosition[] {
     return knownPositions(this.state);
   }
 

@@ -39,7 +39,7 @@ function checkFitness(p: PaxosState, now: number, out: Outbox): void {
 /** No later step begins or ends a ballot, so the rest of the turn knows whether this replica leads. */
 function runTimers(p: PaxosState, now: number, out: Outbox): void {
   election.tick(p, now, out);
-  // Spare voters stand in for those whose values are late. The next step counts late values as lost, and forgets them.
+  // A witness stands in for voters whose values are late. The next step counts late values as lost, and forgets them.
   withholding.watch(p, now);
   flowControl.watchProposals(p, now, out);
   reconfiguration.watch(p, now, out);

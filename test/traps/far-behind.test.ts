@@ -12,10 +12,12 @@ const MAX_VOTES = 5;
 /** Replica 3 has missed some values, and cannot fetch them while `isCopying`. */
 class WithGap extends Cluster {
   isCopying = true;
+  /** So many requests for values pass even so. */
+  allowedRequests = 0;
   #written = 0;
 
-  constructor() {
-    super({ replicas: 3, autoSync: true, alpha: 2, sizes: { ...CORE_SIZES, maxVotes: MAX_VOTES } });
+  constructor(sizes = {}) {
+    super({ replicas: 3, autoSync: true, alpha: 2, sizes: { ...CORE_SIZES, maxVotes: MAX_VOTES, ...sizes } });
     this.elect(1);
     this.run(T);
     this.crash(3);
@@ -25,7 +27,11 @@ class WithGap extends Cluster {
   }
 
   override post(from: ReplicaId, to: ReplicaId, message: Message, isAfterSync: boolean): void {
-    if (!this.isCopying || from !== 3 || message.kind !== "learn") super.post(from, to, message, isAfterSync);
+    if (this.isCopying && from === 3 && message.kind === "learn") {
+      if (this.allowedRequests === 0) return;
+      this.allowedRequests -= 1;
+    }
+    super.post(from, to, message, isAfterSync);
   }
 
   /** Returns how many of these commands the leader has executed, each within T. */
@@ -72,6 +78,32 @@ test("P9: at its limit it declines, the leader keeps its ballot and answers read
   cluster.isCopying = false;
   assert.ok(cluster.run(20 * T, () => !cluster.core(3).declinesVotes));
   assert.equal(cluster.write(1), 1);
+  assert.equal(cluster.core(1).ballot, ballot);
+});
+
+test("P9: the leader also keeps its ballot if the voter that declines has a slow disk, or the other returns", () => {
+  const cluster = new WithGap();
+  const { ballot } = cluster.core(1);
+  cluster.crash(2);
+  cluster.write(MAX_VOTES + 3);
+  cluster.step(3, { kind: "health", health: { ailment: "slowDisk", hasBacklog: false } });
+  cluster.run(100 * T);
+  cluster.restart(2);
+  cluster.run(10 * T);
+  assert.equal(cluster.write(1), 1);
+  assert.equal(cluster.core(1).ballot, ballot);
+});
+
+test("P9: once its gap is filled, a restarted voter learns from all its votes", () => {
+  const cluster = new WithGap({ maxVotes: 1200, catchUpEntries: 8 });
+  cluster.crash(2);
+  cluster.write(1200);
+  cluster.crash(3);
+  cluster.restart(3);
+  cluster.run(4 * T);
+  cluster.allowedRequests = 1;
+  cluster.run(20 * T);
+  assert.equal(cluster.votes, 0);
 });
 
 test("P9: commands whose callers give up leave the queue of a leader that waits for a copy", () => {

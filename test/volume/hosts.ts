@@ -7,6 +7,7 @@ import { PROGRAM } from "../support/checkout.js";
 import { freePorts } from "../support/free-port.js";
 import { type Running, start } from "../support/process.js";
 import { scratchFolder } from "../support/scratch-folder.js";
+import { SQL_ENV } from "../support/sql-server.js";
 import { until } from "../support/until.js";
 import { synod } from "./lone.js";
 
@@ -124,16 +125,31 @@ export class Hosts {
       ...(this.deployment.flags ?? []),
       ...moreFlags,
     ];
-    return this.#launch(host, [...flags, "--", ...this.command], {});
+    return this.#launch(host, ["run"], [...flags, "--", ...this.command], {});
   }
 
   /** Like `start`, but these variables are all its settings, apart from its name, data directory and secrets. */
   startWith(host: number, variables: NodeJS.ProcessEnv, command: readonly string[]): Running {
-    return this.#launch(host, ["--", ...command], variables);
+    return this.#launch(host, ["run"], ["--", ...command], variables);
   }
 
-  #launch(host: number, words: readonly string[], variables: NodeJS.ProcessEnv): Running {
-    const args = ["run", "--name", `h${host}`, "--data-dir", this.dataDir(host), ...words];
+  /** Starts a replica of a database in place of a supervisor. It serves clients on the forwarded port. */
+  startDatabase(host: number): Running {
+    const flags = [
+      ...["--discover", HOSTS.map((each) => this.address(each)).join(), "--cluster-size", "3"],
+      ...["--listen-client-urls", `http://0.0.0.0:${Port.forwarded}`],
+      ...["--listen-metrics-urls", `http://0.0.0.0:${Port.admin}`],
+    ];
+    return this.#launch(host, ["sql", "serve"], flags, SQL_ENV);
+  }
+
+  #launch(
+    host: number,
+    command: readonly string[],
+    words: readonly string[],
+    variables: NodeJS.ProcessEnv,
+  ): Running {
+    const args = [...command, "--name", `h${host}`, "--data-dir", this.dataDir(host), ...words];
     const running = start("nsenter", this.on(host, process.execPath, this.program, ...args), {
       env: { ...variables, ...ENV, HOST: String(host) },
     });

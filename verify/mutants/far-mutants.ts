@@ -2,13 +2,15 @@
 import type { Mutant } from "./mutant.js";
 
 const HOOKS = "src/paxos/extensions/flow-control/hooks.ts";
+const WITHHOLDING = "src/paxos/extensions/flow-control/withholding-steps.ts";
+const TRANSFER = "src/library/replica/snapshots/state-transfer.ts";
 const TRIAL = { tests: "verify/sim/trials/far-voter.search.test.ts" };
 
 export const FAR_MUTANTS: readonly Mutant[] = [
   {
     name: "L6",
     what: "the log is compacted although a replica is still reading it",
-    file: "src/library/replica/snapshots/state-transfer.ts",
+    file: TRANSFER,
     find: "Math.min(read, this.#sender.keepFrom);",
     replace: "this.#sender.keepFrom;",
     caughtBy: { search: "cluster", scenario: "far-voter", check: "copiesOnce" },
@@ -20,6 +22,30 @@ export const FAR_MUTANTS: readonly Mutant[] = [
     find: "positions: knownPositions(p)",
     replace: "positions: []",
     caughtBy: TRIAL,
+  },
+  {
+    name: "L6 copy",
+    what: "only the sender of a snapshot keeps the log that follows it",
+    file: "src/library/replica/snapshots/receiver.ts",
+    find: "this.#source?.slot ?? 0",
+    replace: "0",
+    caughtBy: TRIAL,
+  },
+  {
+    name: "L6 volume",
+    what: "the log is compacted although a standby is still copying the volume",
+    file: TRANSFER,
+    find: "Math.min(read, this.#sender.keepFrom);",
+    replace: "this.#sender.keepFrom;",
+    caughtBy: { search: "volume", scenario: "thin-copy", check: "copiesOnce" },
+  },
+  {
+    name: "P9 volume",
+    what: "a standby that copies the volume gets all values although it is not needed",
+    file: WITHHOLDING,
+    find: "!p.flows.needsAllVoters && isOnDemand(p, peer)",
+    replace: "false",
+    caughtBy: { search: "volume", scenario: "thin-copy", check: "withholds" },
   },
   {
     name: "P9 withheld",
@@ -46,6 +72,14 @@ export const FAR_MUTANTS: readonly Mutant[] = [
     caughtBy: { search: "walks", check: "persistBeforeSend" },
   },
   {
+    name: "P9 alarm",
+    what: "a voter that has been far behind for a minute raises no alarm",
+    file: "src/library/replica/engine/running.ts",
+    find: "this.#lagAlarm.check(now);",
+    replace: "",
+    caughtBy: TRIAL,
+  },
+  {
     name: "P9 gap",
     what: "an acceptor at its limit also declines the slots of its gap",
     file: HOOKS,
@@ -57,8 +91,8 @@ export const FAR_MUTANTS: readonly Mutant[] = [
     name: "P9 reads",
     what: "a leader takes new ballots while it waits for a voter's copy, and so answers no reads",
     file: "src/paxos/extensions/flow-control/steps.ts",
-    find: "if (p.flows.waitsForCopy)",
-    replace: "if (false)",
+    find: "Math.max(proposedAt, p.flows.waitedAt)",
+    replace: "proposedAt",
     caughtBy: { tests: "test/traps/far-behind.test.ts" },
   },
 ];

@@ -50,8 +50,8 @@ export const WITNESS_MUTANTS: readonly Mutant[] = [
     name: "W2 never",
     what: "the leader never sends values to a witness, not even when another voter is down",
     file: "src/paxos/extensions/flow-control/withholding-steps.ts",
-    find: "return !p.flows.needsAllVoters && isSpare(p, peer);",
-    replace: "return isSpare(p, peer);",
+    find: "return !p.flows.needsAllVoters && isOnDemand(p, peer);",
+    replace: "return isOnDemand(p, peer);",
     caughtBy: { search: "cluster", scenario: "losses-beside-witness", check: "progress" },
   },
   {

@@ -67,6 +67,7 @@ export const search: Search = {
     "one-candidate": { isSupervised: true, lastTrial: "oneCandidate" },
     "thin-restart": { isSupervised: true, lastTrial: "thinRestart" },
     "thin-lag": { isSupervised: true, lastTrial: "thinLag" },
+    "thin-copy": { isSupervised: true, lastTrial: "thinCopy" },
     "thin-upload": { isSupervised: true, lastTrial: "thinUpload", isOwnerThin: true, hasHealthCheck: true },
     "thin-cut": { isSupervised: true, lastTrial: "thinCut", lagsAtCut: true },
     "thin-swap": { isSupervised: true, lastTrial: "thinSwap" },

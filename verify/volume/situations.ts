@@ -61,6 +61,7 @@ export const VOLUME_SITUATIONS = [
   "the only machine that may own has an alarm",
   "a dead owner is replaced while a restarted machine copies the volume",
   "a dead owner is replaced while a standby lags",
+  "a machine behind a thin link catches up under steady writes",
   "an owner behind a thin link stores an upload",
   "the command works on while the two servers are cut off from each other",
   "a server gets the last writes from the third machine",

@@ -1,4 +1,4 @@
-// Trials in which one machine is behind a thin link (M7, M10, M18). Each begins with a command that has run for a while
+// Trials in which one machine is behind a thin link (M7, M10, M18, L6, P9). Each begins with a command that has run for a while
 // on a calm cluster. The log is short, so a machine that misses an upload has to copy the whole volume.
 import assert from "node:assert/strict";
 import { FORGET_MS } from "../../src/volume/files/batch-limit.js";
@@ -21,8 +21,12 @@ const CUT_MS = 40_000;
 /** For a copy of the whole volume, and a failover. */
 const COPY_MS = 180_000;
 const LOOK_MS = 200;
+/** The share of a thin link that steady writes take. Their entries in the log are larger than the data. */
+const STEADY_SHARES = [0.15, 0.3];
+/** For so long the leader sends a voter values before it notices that the voter is far behind, with a margin. */
+const NOTICE_MS = 6000;
 
-type ThinTrial = "thinRestart" | "thinLag" | "thinUpload" | "thinCut" | "thinSwap";
+type ThinTrial = "thinRestart" | "thinLag" | "thinCopy" | "thinUpload" | "thinCut" | "thinSwap";
 
 export class ThinLinkTrials {
   readonly #run: Supervised;
@@ -67,6 +71,30 @@ export class ThinLinkTrials {
           [],
           "blamesNoFirewall: a standby that lags blames the firewall for a dead owner",
         );
+    },
+
+    thinCopy: async () => {
+      const { world, dice, reach } = this.#run.stage;
+      const { owner, third } = await this.#setUp(SMALL_BATCH_BYTES);
+      const bytesPerMs = dice.pick(COPY_BYTES_PER_MS);
+      const isAbsent = dice.decide("missesUpload", 0.5);
+      this.#thin(third, bytesPerMs);
+      if (isAbsent) world.kill(third);
+      const installedBefore = isAbsent ? 0 : this.#installedBy(third);
+      await this.#upload(isAbsent ? UPLOAD_BYTES : UPLOAD_BYTES / 2);
+      if (isAbsent) world.start(third);
+      const pauseMs = UPLOAD_WRITE_BYTES / (dice.pick(STEADY_SHARES) * bytesPerMs);
+      this.#run.commands.upload = { leftBytes: Number.POSITIVE_INFINITY, pauseMs };
+      const hasCaughtUp = (): boolean => {
+        const installed = this.#installedBy(third) - installedBefore;
+        assert.ok(installed <= 1, `copiesOnce: the third machine has installed ${installed} snapshots`);
+        const { voteBytes } = world.machine(third).core!.state.acceptor;
+        assert.ok(voteBytes <= NOTICE_MS * bytesPerMs, `withholds: it has ${voteBytes} bytes of votes`);
+        return world.life(third).replica.appliedUpTo >= world.life(owner).replica.appliedUpTo;
+      };
+      await this.#run.stage.until(hasCaughtUp, COPY_MS, "catchesUp: the third machine stays behind");
+      await this.#upload(UPLOAD_WRITE_BYTES);
+      reach("a machine behind a thin link catches up under steady writes");
     },
 
     thinUpload: async () => {
@@ -125,6 +153,11 @@ export class ThinLinkTrials {
   async #setUp(batchBytes: number): Promise<TwoServers> {
     await this.#machines.restartForThinLinks(batchBytes);
     return withNeverOwner(this.#run, this.#machines);
+  }
+
+  /** How many snapshots its current process has installed. */
+  #installedBy(machine: number): number {
+    return this.#run.stage.world.life(machine).replica.status().counters.snapshotsInstalled ?? 0;
   }
 
   #thin(machine: number, bytesPerMs: number): void {

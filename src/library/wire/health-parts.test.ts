@@ -37,10 +37,10 @@ test("every ailment and position arrives as it was sent", () => {
   const survey = { toleratedFailures: 0, ailing: AILMENTS.map((ailment, i) => ({ id: i + 1, ailment })) };
   const messages: Message[] = [
     { ...HEARTBEAT, survey },
-    { ...HEARTBEAT, survey: { ...survey, positions: [{ id: 2, syncedUpTo: 2 ** 40 }] } },
+    { ...HEARTBEAT, survey: { ...survey, positions: [{ id: 2, neededAfter: 2 ** 40, isCopying: true }] } },
     { ...HEARTBEAT, survey: { toleratedFailures: 2, ailing: [] }, lease: { ms: 550, until: 2 ** 40 } },
     ...[null, ...AILMENTS].flatMap((ailment) => [
-      { ...ACK, health: { ailment, hasBacklog: true, spareLinks: 0 } },
+      { ...ACK, health: { ailment, hasBacklog: true, spareLinks: 0, copiedSlot: 2 ** 40 } },
       { ...ACK, health: { ailment, hasBacklog: false, spareLinks: 1 }, leaseUntil: 1 },
     ]),
   ];
@@ -51,7 +51,7 @@ test("every ailment and position arrives as it was sent", () => {
 });
 
 test("the numbers of the ailments stay, and an unknown one makes a message malformed", () => {
-  const withNumber = (number: number) => decodeMessage(Uint8Array.of(...encode(ACK), 0, number, 0, 1));
+  const withNumber = (number: number) => decodeMessage(Uint8Array.of(...encode(ACK), 0, number, 0, 1, 0));
   assert.deepEqual(withNumber(4), {
     ...ACK,
     health: { ailment: "slowDisk", hasBacklog: false, spareLinks: 1 },

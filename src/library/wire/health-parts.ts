@@ -6,7 +6,7 @@ import {
   type Ailment,
   type HealthReport,
   type HealthSurvey,
-  type SyncedPosition,
+  type LogPosition,
 } from "../../paxos/terms/health.js";
 import { readBoolean, readCount, readReplica } from "./message-parts.js";
 
@@ -25,9 +25,10 @@ export function writeSurvey(
     writeAilment(writer, ailment);
   }
   writer.varint(positions.length);
-  for (const { id, syncedUpTo } of positions) {
+  for (const { id, neededAfter, isCopying } of positions) {
     writer.varint(id);
-    writer.varint(syncedUpTo);
+    writer.varint(neededAfter);
+    writer.u8(isCopying ? 1 : 0);
   }
 }
 
@@ -41,23 +42,33 @@ export function readSurvey(reader: ByteReader): HealthSurvey {
     if (ailment === null) reader.failed = true;
     else ailing.push({ id, ailment });
   }
-  const positions: SyncedPosition[] = [];
-  for (let left = readCount(reader, 2); left > 0; left -= 1) {
-    positions.push({ id: readReplica(reader), syncedUpTo: reader.varint() });
+  const positions: LogPosition[] = [];
+  for (let left = readCount(reader, 3); left > 0; left -= 1) {
+    positions.push({ id: readReplica(reader), neededAfter: reader.varint(), isCopying: readBoolean(reader) });
   }
   return { toleratedFailures, ailing, ...(positions.length > 0 && { positions }) };
 }
 
-export function writeReport(writer: ByteWriter, { ailment, hasBacklog, spareLinks }: HealthReport): void {
+export function writeReport(
+  writer: ByteWriter,
+  { ailment, hasBacklog, spareLinks, copiedSlot = 0 }: HealthReport,
+): void {
   writer.varint(HEALTH_FOLLOWS);
   writeAilment(writer, ailment);
   writer.u8(hasBacklog ? 1 : 0);
   writer.varint(spareLinks);
+  writer.varint(copiedSlot);
 }
 
 /** The caller has read `HEALTH_FOLLOWS`. */
 export function readReport(reader: ByteReader): HealthReport {
-  return { ailment: readAilment(reader), hasBacklog: readBoolean(reader), spareLinks: reader.varint() };
+  const report = {
+    ailment: readAilment(reader),
+    hasBacklog: readBoolean(reader),
+    spareLinks: reader.varint(),
+  };
+  const copiedSlot = reader.varint();
+  return copiedSlot === 0 ? report : { ...report, copiedSlot };
 }
 
 function writeAilment(writer: ByteWriter, ailment: Ailment | null): void {

@@ -77,7 +77,7 @@ test("64 shards take about as much disk as one", async (t) => {
 
 test("the logs of all shards share the memory budget of one", () => {
   for (const shards of [2, 12, 64])
-    for (const size of ["queuedBytes", "recentBytes"] as const)
+    for (const size of ["queuedBytes", "recentBytes", "maxVotes", "maxVoteBytes"] as const)
       assert.ok(shards * logShare(shards).sizes![size] <= REPLICA_SIZES[size], `${size} of ${shards} shards`);
 });
 

@@ -68,6 +68,8 @@ export class Proposer {
   waitingFrom = 0;
   /** The total size of the commands that still wait. */
   waitingBytes = 0;
+  /** The total size of the commands whose callers have given up since the queue was last cleared of those. */
+  abandonedBytes = 0;
 
   // The remaining fields belong to extensions. They stand here because they last only as long as a ballot.
 
@@ -134,16 +136,17 @@ export class Proposer {
     this.waitingBytes += commandSize(command);
   }
 
-  /** Drops a command of `origin` whose caller has given up. Writes may wait for hours, and the queue must not grow. */
-  dequeue(origin: ReplicaId, incarnation: number, number: number): void {
-    for (let at = this.waitingFrom; at < this.waiting.length; at += 1) {
-      const { command } = this.waiting[at]!;
-      if (command.origin !== origin || command.incarnation !== incarnation || command.number !== number)
-        continue;
-      this.waiting.splice(at, 1);
-      this.waitingBytes -= commandSize(command);
-      return;
-    }
+  /**
+   * The caller of `command` has given up. Writes may wait for hours (P9), so such commands must leave the queue. The
+   * queue may be long, so they leave together, once they could be half of it.
+   */
+  abandon(command: Command, isAbandoned: (command: Command) => boolean): void {
+    this.abandonedBytes += commandSize(command);
+    if (2 * this.abandonedBytes < this.waitingBytes) return;
+    this.waiting = this.waiting.slice(this.waitingFrom).filter((each) => !isAbandoned(each.command));
+    this.waitingFrom = 0;
+    this.waitingBytes = this.waiting.reduce((bytes, each) => bytes + commandSize(each.command), 0);
+    this.abandonedBytes = 0;
   }
 
   get isWaiting(): boolean {

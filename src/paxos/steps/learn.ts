@@ -14,7 +14,7 @@ import type { Outbox } from "../terms/outbox.js";
 import { sameValue, type Value } from "../terms/value.js";
 import { stepDown } from "./step-down.js";
 
-/** How many slots a follower looks at for one commit index. A leader has far fewer in flight. */
+/** How many slots after a gap a follower looks at for one commit index. A leader has far fewer in flight. */
 const MAX_NEWLY_CHOSEN = 1024;
 
 /** Records that `value` is chosen in `slot`. If this replica has proposed it, the proposal is complete. */
@@ -67,11 +67,11 @@ export function onCommitIndex(
 ): void {
   const { acceptor, learner } = p;
   if (m.chosenUpTo <= learner.chosenUpTo) return;
-  // A replica that is far behind has looked at the earlier slots before, or will fetch their values with the others.
-  const firstSlot = Math.max(learner.chosenUpTo, m.chosenUpTo - MAX_NEWLY_CHOSEN) + 1;
-  for (let slot = firstSlot; slot <= m.chosenUpTo; slot += 1) {
+  for (let slot = learner.chosenUpTo + 1; slot <= m.chosenUpTo; slot += 1) {
     const vote = acceptor.votes.get(slot);
     if (vote?.ballot === m.ballot) learner.mark(slot, vote.value);
+    // After a gap, only the latest slots are looked at. The others are of no use until the gap is filled.
+    else if (!learner.isChosen(slot)) slot = Math.max(slot, m.chosenUpTo - MAX_NEWLY_CHOSEN);
   }
   advance(p, out);
   // Any values that are still missing may be on their way, so this replica waits a little before it asks for them.

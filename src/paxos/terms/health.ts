@@ -51,6 +51,8 @@ export interface OwnHealth {
   readonly ailment: Ailment | null;
   /** Whether it has much to execute, so that as a new leader it would do nothing else for a while. */
   readonly hasBacklog: boolean;
+  /** The slot of the snapshot that it is fetching or installing; missing if there is none (L6). */
+  readonly copiedSlot?: Slot;
 }
 
 /** What a follower tells the leader. */
@@ -64,10 +66,11 @@ export interface AilingVoter {
   readonly ailment: Ailment;
 }
 
-/** The disk of replica `id` has all chosen values up to `syncedUpTo`. */
-export interface SyncedPosition {
+/** Replica `id` needs the log after a slot. The slots up to there are on its disk, or in the snapshot that it copies. */
+export interface LogPosition {
   readonly id: ReplicaId;
-  readonly syncedUpTo: Slot;
+  readonly neededAfter: Slot;
+  readonly isCopying: boolean;
 }
 
 /** What the leader concludes from the reports, and tells all replicas. */
@@ -76,5 +79,5 @@ export interface HealthSurvey {
   readonly toleratedFailures: number;
   readonly ailing: readonly AilingVoter[];
   /** Only in heartbeats: the followers with a state that are connected to the leader (L6). */
-  readonly positions?: readonly SyncedPosition[];
+  readonly positions?: readonly LogPosition[];
 }

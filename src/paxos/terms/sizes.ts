@@ -16,7 +16,7 @@ const DEFAULTS = {
   catchUpEntries: 4096,
   /** Bytes of chosen values kept in memory for other replicas. Older values are read from the log on disk. */
   recentBytes: 2 << 20,
-  /** The votes that a replica keeps in memory while it lacks earlier values. Beyond these limits, it declines. */
+  /** The votes that a replica keeps in memory while it lacks earlier values. At these limits, it declines. */
   maxVotes: 500_000,
   maxVoteBytes: 256 << 20,
 };

@@ -18,6 +18,7 @@ import type { BackupPlan } from "../../../src/library/node/backup/plan.js";
 import { REPLICA_SIZES } from "../../../src/library/replica/sizes.js";
 import type { RestoreSource } from "../../../src/library/replica/startup/restoring.js";
 import type { ChannelEnd } from "../../../src/library/threads/thread-port.js";
+import type { Paxos } from "../../../src/paxos/paxos.js";
 import type { ServiceLimits } from "../../../src/sql/hrana/service.js";
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import { LOG_SIZES, NO_INSPECTOR, type PageLife } from "../../../test/support/page-cluster.js";
@@ -72,6 +73,8 @@ export class DatabaseMachine extends Machine {
   restore: RestoreSource | null = null;
   /** The latest, which may have ended. Null before the first start. */
   life: DatabaseLife | null = null;
+  /** The latest, which may be that of an earlier life. */
+  core: Paxos | null = null;
   /** Runs the replica in each new process. */
   launch = (process: NewProcess): DatabaseLife => process.runReplica();
   /** The replica has found its files damaged as it opened them. */
@@ -179,6 +182,9 @@ export class DatabaseMachine extends Machine {
           sizes: { ...REPLICA_SIZES, catchUpBytes },
           checksReplay: true,
           knownVersion: this.version,
+          onCore: (core) => {
+            this.core = core;
+          },
         },
         machine: openMachine,
       }),

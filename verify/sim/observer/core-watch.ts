@@ -5,7 +5,7 @@ import type { Core } from "../../../src/library/replica/engine/command-path.js";
 import type { Paxos } from "../../../src/paxos/paxos.js";
 import type { Ballot, ReplicaId, Slot } from "../../../src/paxos/terms/ballot.js";
 import type { Event } from "../../../src/paxos/terms/event.js";
-import type { HealthSurvey, SyncedPosition } from "../../../src/paxos/terms/health.js";
+import type { HealthSurvey, LogPosition } from "../../../src/paxos/terms/health.js";
 import type { Memberships } from "../../../src/paxos/terms/membership.js";
 import { encodeChange } from "../../../src/paxos/terms/membership-change.js";
 import type { LogRecord, Notice, Outbox, Synced } from "../../../src/paxos/terms/outbox.js";
@@ -101,7 +101,7 @@ export class CoreWatch implements Core {
     return this.paxos.declinesVotes;
   }
 
-  get positions(): readonly SyncedPosition[] {
+  get positions(): readonly LogPosition[] {
     return this.paxos.positions;
   }
 

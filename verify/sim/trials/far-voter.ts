@@ -8,7 +8,7 @@ import type { Host } from "../world/host.js";
 import { commandOf, queryOf } from "../world/kv-calls.js";
 import { World, type WorldOptions } from "../world/world.js";
 
-const EVERY = 64;
+const EVERY = 16;
 const REPLICAS = 3;
 const FORMING_MS = 5000;
 const TAIL_BYTES = 256 << 10;
@@ -34,6 +34,7 @@ export const FAR_CASES = [
   "a burst",
   "a burst and a restart",
   "an absence",
+  "an absence and a new leader",
   "a lost server",
   "a swap of the servers",
 ] as const;
@@ -82,7 +83,6 @@ export async function farVoter(options: Omit<WorldOptions, "replicas">, farCase:
   const server = hosts.find(({ core }) => core?.isLeading === true);
   if (world.violation !== null || server === undefined) return world;
   const stage = drawStage(world, server, streamOf(options.seed, "far voter"));
-  world.reach(`a far voter: ${farCase}`);
   try {
     await play(stage, farCase);
   } catch (error) {
@@ -123,6 +123,7 @@ async function play(stage: Stage, farCase: FarCase): Promise<void> {
   for (let i = 0; i < BACKLOG; i += 1) await writeFor(stage, 10, 10);
   if (isAbsent) far.start();
   if (farCase === "a burst and a restart") await replaceLeader(stage);
+  if (farCase === "an absence and a new leader") await transferDuringCopy(stage);
   if (farCase === "a lost server" || farCase === "a swap of the servers") await loseServer(stage, farCase);
   else await catchUp(stage, isAbsent ? 1 : 0);
   await checkConfirmed(stage);
@@ -135,6 +136,18 @@ async function replaceLeader(stage: Stage): Promise<void> {
   server.close(() => {});
   await world.run(world.queue.now + REQUEST_TIMEOUT_MS, () => other.core!.isLeading && !server.isUp);
   server.start();
+  stage.server = other;
+}
+
+/** After the copy, the far voter asks the new leader for the log, although the snapshot has come from the former. */
+async function transferDuringCopy(stage: Stage): Promise<void> {
+  const { server } = stage;
+  const other = otherServer(stage);
+  await writeFor(stage, NOTICE_MS);
+  server.await(1);
+  const transferred = server.replica!.transferLeadership(other.id).finally(() => server.await(-1));
+  await writeFor(stage, FAILOVER_MS);
+  await transferred;
   stage.server = other;
 }
 
@@ -156,7 +169,6 @@ async function catchUp(stage: Stage, maxSnapshots: number): Promise<void> {
     if (ms < 70_000 || far.replica!.lagMs < 10_000) continue;
     if (!alarms.some((alarm) => alarm.includes("far behind for more than a minute")))
       fail(`lagAlarm: ${far.id} has no alarm after ${Math.round(ms)} ms`);
-    world.reach("a far voter lags for a minute");
   }
   const allowed = (NOTICE_MS / stage.intervalMs) * VALUE_BYTES + OVERSHOOT_BYTES;
   if (stage.mostVoteBytes > allowed)
@@ -165,6 +177,7 @@ async function catchUp(stage: Stage, maxSnapshots: number): Promise<void> {
   const { toleratedFailures, alarms } = far.replica!.status();
   if (toleratedFailures !== 1 || alarms.length > 0)
     fail(`catchesUp: ${far.id} still tolerates ${toleratedFailures} failures, with alarms [${alarms}]`);
+  world.reach("a far voter catches up");
 }
 
 /** The far voter is needed while it copies. */

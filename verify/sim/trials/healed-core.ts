@@ -17,6 +17,8 @@ import { useLease } from "./lease-use.js";
 const LOOK_MS = 0.5;
 /** A client whose operation failed tries again after this time. */
 const AGAIN_MS = 50;
+/** A voter at its limit of votes must catch up first (P9). A witness begins with that at its next look (W3). */
+const DECLINING_MS = 2500;
 
 function isCovering({ core }: Host): boolean {
   return core?.paxos.state.acceptor.isFaulty(LAST_SLOT) === false;
@@ -161,9 +163,19 @@ export class HealedCore {
 
   /** Like `until`, but fails with the text of `demand` if it is not done by `end`. */
   async demand(end: number, isDone: () => boolean, demand: () => string): Promise<boolean> {
-    if (await this.until(end + this.patienceMs, isDone)) return true;
+    if (await this.#untilPatienceEnds(end, isDone)) return true;
     this.fail(demand());
     return false;
+  }
+
+  async #untilPatienceEnds(end: number, isDone: () => boolean): Promise<boolean> {
+    let hasDeclined = false;
+    const look = (): boolean => {
+      hasDeclined ||= this.ids.some((id) => this.world.host(id).core?.declinesVotes === true);
+      return isDone();
+    };
+    if (await this.until(end + this.patienceMs, look)) return true;
+    return hasDeclined && this.until(end + this.patienceMs + DECLINING_MS, isDone);
   }
 
   /**
@@ -303,7 +315,7 @@ export class HealedCore {
     const use = useLease(world, servers);
     // The answers come from promises at other replicas, too.
     world.outstanding += 1;
-    await this.until(world.queue.now + ms + this.patienceMs, () => use.isOver);
+    await this.#untilPatienceEnds(world.queue.now + ms, () => use.isOver);
     world.outstanding -= 1;
     if (use.undone !== "") this.fail(`${what}: ${use.undone} within ${Math.round(ms)} ms; ${this.levels}`);
     return !this.isOver;

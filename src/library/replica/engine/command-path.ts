@@ -9,7 +9,7 @@
 import { empty } from "../../../base/empty.js";
 import type { Ballot, ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
-import type { HealthSurvey, SyncedPosition } from "../../../paxos/terms/health.js";
+import type { HealthSurvey, LogPosition } from "../../../paxos/terms/health.js";
 import type { Memberships } from "../../../paxos/terms/membership.js";
 import type { ChosenEntry, Message } from "../../../paxos/terms/message.js";
 import {
@@ -39,7 +39,7 @@ export interface Core {
   readonly promised: Ballot;
   readonly isHolding: boolean;
   readonly declinesVotes: boolean;
-  readonly positions: readonly SyncedPosition[];
+  readonly positions: readonly LogPosition[];
   readonly memberships: Memberships;
   syncedUpTo(replica: ReplicaId): Slot;
   holdsLease(now: number): boolean;

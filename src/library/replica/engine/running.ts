@@ -189,6 +189,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       lag: this.lag,
       hasBadState: () => this.#fence !== null || lostData.rebuildingUpTo > 0,
       canTakeOver: () => this.canTakeOver(),
+      copiedSlot: () => this.#transfer.copiedSlot,
       onChange: (health) => this.#path.post({ kind: "health", health }),
     });
   }

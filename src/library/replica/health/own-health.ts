@@ -11,6 +11,8 @@ export interface OwnHealthPorts extends DiskWatchPorts {
   readonly space: { readonly waitsForDescriptors: boolean };
   hasBadState(): boolean;
   canTakeOver(): boolean;
+  /** The slot of the snapshot that is arriving; 0 if none is. */
+  copiedSlot(): Slot;
   onChange(health: OwnHealth): void;
 }
 
@@ -40,8 +42,11 @@ export class OwnHealthWatch {
     this.#disk.check(now);
     const ailment = this.#worstAilment();
     const hasBacklog = !isWitness && lag.ms > electionMs;
-    if (ailment === this.#health.ailment && hasBacklog === this.#health.hasBacklog) return;
-    this.#health = { ailment, hasBacklog };
+    const copiedSlot = this.#ports.copiedSlot();
+    const told = this.#health;
+    if (ailment === told.ailment && hasBacklog === told.hasBacklog && copiedSlot === (told.copiedSlot ?? 0))
+      return;
+    this.#health = { ailment, hasBacklog, ...(copiedSlot > 0 && { copiedSlot }) };
     this.#ports.onChange(this.#health);
   }
 

@@ -198,7 +198,8 @@ export class SnapshotReceiver {
   /** Null: no snapshot is coming, or its source is silent. */
   get #source(): Source | null {
     const fetch = this.#fetch;
-    const source = fetch === null ? this.#writer : { ...fetch, slot: fetch.info.slot };
+    const source =
+      fetch === null ? this.#writer : { from: fetch.from, slot: fetch.info.slot, heardAt: fetch.heardAt };
     const isComing = fetch?.isBusy || (source !== null && this.#ports.now() < source.heardAt + SILENT_MS);
     return isComing ? source : null;
   }
@@ -206,6 +207,11 @@ export class SnapshotReceiver {
   /** Whether a snapshot is being received, or written for this replica, and its source is not silent. */
   get isFetching(): boolean {
     return this.#source !== null;
+  }
+
+  /** The slot of that snapshot; 0: none. */
+  get copiedSlot(): Slot {
+    return this.#source?.slot ?? 0;
   }
 
   /** The replica whose snapshot will bring the value of `slot`; 0: none. */

@@ -6,9 +6,9 @@ import { isNoSpace } from "../../../base/no-space.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
 import type { ReplicaId, Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
-import type { SyncedPosition } from "../../../paxos/terms/health.js";
+import type { LogPosition } from "../../../paxos/terms/health.js";
 import type { Message } from "../../../paxos/terms/message.js";
-import type { Words } from "../../faults/sentence.js";
+import { REPLICA, say, type Words } from "../../faults/sentence.js";
 import { begun } from "../../machine/begun-snapshot.js";
 import type { Disk } from "../../wal/disk.js";
 import type { DiskSpace } from "../../wal/disk-space.js";
@@ -34,6 +34,7 @@ import { SnapshotSender } from "./sender.js";
 const PAUSE_MS = 20;
 /** Of the log's tail so much stays while the disk is full. */
 const TAIL_OF_FULL = 1 / 4;
+const NO_ROOM_TO_HOLD = say`the disk has too little free space to keep the log for a ${REPLICA} that is catching up, which may have to copy the whole state again`;
 
 /** The parts of the data directory that snapshots are made from and installed in. */
 export interface TransferStorage<C, R, Q, A> {
@@ -59,8 +60,8 @@ export interface StateTransferPorts {
   post(event: Event): void;
   /** Replicas that can be asked. */
   linked(): readonly ReplicaId[];
-  /** How far the other connected replicas with a state have got. */
-  positions(): readonly SyncedPosition[];
+  /** What the other connected replicas with a state need of the log. */
+  positions(): readonly LogPosition[];
   /** Whether a snapshot of the state after `slot` is to be fetched from `from`. */
   isWanted(from: ReplicaId, slot: Slot): boolean;
   /** Whether the state here may be given to others. */
@@ -278,6 +279,11 @@ export class StateTransfer<C, R, Q, A> {
     return this.#receiver.isFetching;
   }
 
+  /** The slot of that snapshot; 0: none. */
+  get copiedSlot(): Slot {
+    return this.#receiver.copiedSlot;
+  }
+
   /** Resolves when no snapshot is being made, received or installed. */
   async idle(): Promise<void> {
     await this.#receiver.idle();
@@ -315,6 +321,7 @@ export class StateTransfer<C, R, Q, A> {
     const { clock, positions } = this.#ports;
     const read = this.#readers.neededAfter(positions(), wal.compactedUpTo, slot, clock.now());
     const neededAfter = Math.min(read, this.#sender.keepFrom);
+    if (neededAfter === Number.POSITIVE_INFINITY) this.#hold.end();
     if (slot <= neededAfter) return slot;
     const stateBytes = held.durable.stateBytes?.() ?? held.snapshots.newest?.bytes ?? 0;
     // Until it saves again, a machine without a store adds that much log, and then it writes a snapshot.
@@ -322,12 +329,17 @@ export class StateTransfer<C, R, Q, A> {
     return this.#hold.releasedOf(slot, neededAfter, stateBytes);
   }
 
-  /** The next compaction acts on the result. */
   #checkRoom(neededBytes: number): void {
     if (this.#isCheckingRoom) return;
     this.#isCheckingRoom = true;
+    const hadRoom = this.#hold.hasRoom;
     this.#hold.checkRoom(neededBytes).then(
       () => {
+        // The next commit could be too late.
+        if (hadRoom && !this.#hold.hasRoom && !this.#isStopped) {
+          this.#ports.onFault(NO_ROOM_TO_HOLD);
+          this.#compact();
+        }
         this.#isCheckingRoom = false;
       },
       (error: Error) => {

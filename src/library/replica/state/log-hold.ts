@@ -4,7 +4,7 @@ import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { Disk } from "../../wal/disk.js";
 import type { Wal } from "../../wal/wal.js";
 
-const MOST_HELD_BYTES = 1 << 30;
+export const MOST_HELD_BYTES = 1 << 30;
 /** With less free space, the cluster's writes matter more. It is above what any product keeps in reserve. */
 const RESERVED_BYTES = 256 << 20;
 
@@ -21,6 +21,16 @@ export class LogHold {
 
   constructor(ports: LogHoldPorts) {
     this.#ports = ports;
+  }
+
+  /** Whether the disk had enough free space at the last check. */
+  get hasRoom(): boolean {
+    return this.#hasRoom;
+  }
+
+  /** Nobody wants the log any more. The last check says nothing about the next hold, which may be weeks away. */
+  end(): void {
+    this.#hasRoom = true;
   }
 
   /** Call this regularly while the log is held. `neededBytes` must stay free too. */

@@ -14,6 +14,7 @@ import {
   waitUntil,
 } from "../../../library/for-products/replicas.js";
 import { SEGMENT_BYTES } from "../../../library/for-products/storage.js";
+import { MOST_HELD_BYTES } from "../../../library/replica/state/log-hold.js";
 import { defaultConfig } from "../../../paxos/cluster/genesis.js";
 import { Paxos } from "../../../paxos/paxos.js";
 import { backlogOf } from "../../machine/inspection.js";
@@ -64,10 +65,17 @@ export interface HostOptions {
 /** The logs of all shards together take as much of a node's disk and memory as that of one replica. */
 export function logShare(shards: number): TuningOptions {
   const part = 2 ** -Math.ceil(Math.log2(shards));
-  const { queuedBytes, recentBytes } = REPLICA_SIZES;
+  const { queuedBytes, recentBytes, maxVotes, maxVoteBytes } = REPLICA_SIZES;
   return {
     segmentBytes: part * SEGMENT_BYTES,
-    sizes: { ...REPLICA_SIZES, queuedBytes: part * queuedBytes, recentBytes: part * recentBytes },
+    mostHeldBytes: part * MOST_HELD_BYTES,
+    sizes: {
+      ...REPLICA_SIZES,
+      queuedBytes: part * queuedBytes,
+      recentBytes: part * recentBytes,
+      maxVotes: part * maxVotes,
+      maxVoteBytes: part * maxVoteBytes,
+    },
   };
 }
 

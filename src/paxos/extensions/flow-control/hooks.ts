@@ -24,7 +24,7 @@ export function followMembership(p: PaxosState): void {
 /** Whether a quorum of the voters of `slot` has room for a value of `bytes`. If not, the proposal waits. */
 export function hasRoom(p: PaxosState, slot: Slot, bytes: number): boolean {
   // A new value would be declined, and take the link from the copy. The voter may have room for a recovered one (P9).
-  if (p.flows.waitsForCopy && slot > p.proposer.phaseOne.recoverUpTo) return false;
+  if (p.flows.waitsForCatchUp && slot > p.proposer.phaseOne.recoverUpTo) return false;
   return p.flows.keepUp(p.memberships.of(slot, p.learner.chosenUpTo), bytes);
 }
 

@@ -207,7 +207,9 @@ export class ProgressTracker {
   /** Whether a witness and the voters that are far behind get values too. It is decided anew in each turn. */
   needsAllVoters = false;
   /** Whether no quorum can vote until a voter that declines has caught up (P9). It is decided with the above. */
-  waitsForCopy = false;
+  waitsForCatchUp = false;
+  /** When that was last true. */
+  waitedAt = Number.NEGATIVE_INFINITY;
 
   constructor(others: readonly ReplicaId[], self: ReplicaId, electionMs: number) {
     this.self = self;

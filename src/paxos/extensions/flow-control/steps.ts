@@ -56,9 +56,8 @@ export function watchProposals(p: PaxosState, now: number, out: Outbox): void {
 /** Whether a proposal is overdue, although it is on the leader's own disk and no slow link explains the delay. */
 function isStuck(p: PaxosState, { proposedAt, value, votes }: Proposal, now: number): boolean {
   const timeout = 4 * p.electionMs + value.length / SLOWEST_BYTES_PER_MS;
-  if (now - proposedAt <= timeout || !votes.includes(p.self)) return false;
-  // A new ballot would not help, and reads would have to wait until the proposal is recovered (P9).
-  if (p.flows.waitsForCopy) return false;
+  // A wait for a voter that declines does not count. A new ballot would not help, and would stop the reads too (P9).
+  if (now - Math.max(proposedAt, p.flows.waitedAt) <= timeout || !votes.includes(p.self)) return false;
   return !p.others.some((peer) => !votes.includes(peer) && now - p.flows.to(peer).movedAt <= timeout);
 }
 

@@ -16,12 +16,10 @@ export function watch(p: PaxosState, now: number): void {
   if (!p.isLeading) return;
   const { flows, membership, memberships } = p;
   flows.needsAllVoters =
-    p.others.some((peer) => isSpare(p, peer)) &&
-    !(
-      hasQuorumWithoutSpares(p, membership, now) &&
-      hasQuorumWithoutSpares(p, memberships.newest.membership, now)
-    );
-  flows.waitsForCopy = flows.needsAllVoters && waitsForCopy(p, now);
+    p.others.some((peer) => isOnDemand(p, peer)) &&
+    !(hasRegularQuorum(p, membership, now) && hasRegularQuorum(p, memberships.newest.membership, now));
+  flows.waitsForCatchUp = flows.needsAllVoters && waitsForCatchUp(p, now);
+  if (flows.waitsForCatchUp) flows.waitedAt = now;
   for (const peer of p.others) {
     const progress = flows.to(peer);
     // A voter that counts as behind gets no new proposals. When it is needed, it gets all that are still open.
@@ -30,11 +28,11 @@ export function watch(p: PaxosState, now: number): void {
 }
 
 export function isWithheld(p: PaxosState, peer: ReplicaId): boolean {
-  return !p.flows.needsAllVoters && isSpare(p, peer);
+  return !p.flows.needsAllVoters && isOnDemand(p, peer);
 }
 
 /** Whether `voter` gets values only while it is needed. */
-function isSpare(p: PaxosState, voter: ReplicaId): boolean {
+function isOnDemand(p: PaxosState, voter: ReplicaId): boolean {
   return isWitness(p, voter) || p.flows.others.get(voter)?.isFarBehind === true || declines(p, voter);
 }
 
@@ -42,20 +40,20 @@ function declines(p: PaxosState, voter: ReplicaId): boolean {
   return p.health.reports.get(voter)?.ailment === "tooManyVotes";
 }
 
-function waitsForCopy(p: PaxosState, now: number): boolean {
+function waitsForCatchUp(p: PaxosState, now: number): boolean {
   const { voters } = p.membership;
   const voting = voters.filter((voter) => canVoteWith(ailmentOf(p, voter, now)));
   return voters.some((voter) => declines(p, voter)) && !isPhase2Quorum(p.membership, voting);
 }
 
-/** Whether the other voters that answer are a quorum. The leader itself counts if its disk keeps up. */
-function hasQuorumWithoutSpares(p: PaxosState, membership: Membership, now: number): boolean {
+/** Whether the voters that always get values, and answer, are a quorum. The leader itself counts if its disk keeps up. */
+function hasRegularQuorum(p: PaxosState, membership: Membership, now: number): boolean {
   const timeout = VOTER_TIMEOUT * p.electionMs;
   const answering = membership.voters.filter((voter) => {
     if (voter === p.self) return p.flows.own.age(now) <= timeout;
     const heardAt = p.heartbeats.ackedSentAt.get(voter) ?? Number.NEGATIVE_INFINITY;
     const isAlive = p.election.linked.has(voter) && heardAt > now - timeout;
-    return isAlive && !isSpare(p, voter) && (p.flows.others.get(voter)?.age(now) ?? 0) <= timeout;
+    return isAlive && !isOnDemand(p, voter) && (p.flows.others.get(voter)?.age(now) ?? 0) <= timeout;
   });
   return isPhase2Quorum(membership, answering);
 }

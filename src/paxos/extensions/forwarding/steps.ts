@@ -24,6 +24,20 @@ export function forwardCommands(p: PaxosState, now: number, out: Outbox): void {
   }
 }
 
+/** The caller has given up. The command may be chosen even so, if it has left this replica or is proposed. */
+export function onAbandon({ forwarding, proposer, self }: PaxosState, number: number): void {
+  const command = forwarding.pending.get(number);
+  forwarding.drop(number);
+  if (command === undefined) return;
+  proposer.abandon(
+    command,
+    (queued) =>
+      queued.origin === self &&
+      queued.incarnation === forwarding.incarnation &&
+      !forwarding.pending.has(queued.number),
+  );
+}
+
 /** The leader queues the commands for a slot. Any other replica relays them towards the leader (E5). */
 export function onForward(p: PaxosState, from: ReplicaId, m: ForwardMessage, out: Outbox): void {
   if (p.isLeading) {

@@ -7,7 +7,7 @@ import {
   canVoteWith,
   type HealthReport,
   type HealthSurvey,
-  type SyncedPosition,
+  type LogPosition,
 } from "../../terms/health.js";
 import { holdersOf, isPhase1Quorum, type Membership, spareVoters } from "../../terms/membership.js";
 import { declinesVotes } from "../flow-control/hooks.js";
@@ -19,16 +19,17 @@ const MAX_SILENCE = 4;
 /** The worst ailment of this replica. The core knows of some, and the program has told it of the others. */
 export function ownAilment(p: PaxosState): Ailment | null {
   const { diskSpace, health, acceptor, digests } = p;
+  // No other ailment may hide this one, since the leader would take its open proposals for stuck (P9).
+  if (declinesVotes(p)) return "tooManyVotes";
   if (diskSpace.isFull) return "fullDisk";
   if (!canVoteWith(health.own.ailment)) return health.own.ailment;
   if (acceptor.isFreeFaulty) return "damagedLog";
-  if (declinesVotes(p)) return "tooManyVotes";
   return digests.isFenced ? "badState" : health.own.ailment;
 }
 
 /** What a follower tells the leader. */
 export function ownReport(p: PaxosState): HealthReport {
-  return { ailment: ownAilment(p), hasBacklog: p.health.own.hasBacklog, spareLinks: spareLinks(p) };
+  return { ...p.health.own, ailment: ownAilment(p), spareLinks: spareLinks(p) };
 }
 
 function spareLinks({ memberships, self, election }: PaxosState): number {
@@ -104,12 +105,15 @@ export function takeSurvey(p: PaxosState, now: number): HealthSurvey {
   return { toleratedFailures: Math.max(0, toleratedFailures), ailing: ailing.sort((a, b) => a.id - b.id) };
 }
 
-/** How far the other followers with a state have got. A follower has that from the leader's last heartbeat (L6). */
-export function knownPositions(p: PaxosState): SyncedPosition[] {
+/** What the other followers with a state need of the log. A follower has that from the leader's last heartbeat (L6). */
+export function knownPositions(p: PaxosState): LogPosition[] {
   if (!p.isLeading) return (p.health.survey?.positions ?? []).filter(({ id }) => id !== p.self);
   return [...p.heartbeats.synced]
     .filter(([id]) => p.election.linked.has(id) && !isWitness(p, id))
-    .map(([id, syncedUpTo]) => ({ id, syncedUpTo }));
+    .map(([id, syncedUpTo]) => {
+      const copiedSlot = p.health.reports.get(id)?.copiedSlot ?? 0;
+      return { id, neededAfter: Math.max(syncedUpTo, copiedSlot), isCopying: copiedSlot > syncedUpTo };
+    });
 }
 
 /** After the failures, a quorum must be left that can vote, and one voter with a state that has no ailment at all. */
