@@ -53,6 +53,11 @@ export class Allowance {
     }
   }
 
+  /** For a caller that knows better. A receiver that is slow even for a single value shows no waiting. */
+  limitTo(bytes: number, now: number): void {
+    this.#change(Math.min(this.bytes, bytes), now);
+  }
+
   #change(bytes: number, now: number): void {
     this.bytes = Math.max(LEAST_BYTES, Math.min(this.mostBytes, Math.round(bytes)));
     this.changedAt = now;

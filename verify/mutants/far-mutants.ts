@@ -80,6 +80,14 @@ export const FAR_MUTANTS: readonly Mutant[] = [
     caughtBy: TRIAL,
   },
   {
+    name: "R1 busy link",
+    what: "behind a busy link, a read waits for earlier rounds before its own begins",
+    file: "src/paxos/extensions/reads/steps.ts",
+    find: "reads.rounds.length < MAX_ROUNDS",
+    replace: "false",
+    caughtBy: { search: "volume", scenario: "thin-loss", check: "keepsTerm" },
+  },
+  {
     name: "P9 gap",
     what: "an acceptor at its limit also declines the slots of its gap",
     file: HOOKS,

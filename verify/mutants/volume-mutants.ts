@@ -441,8 +441,8 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     name: "volume leads on busy link",
     what: "M7: an owner behind a busy thin link asks for the leadership that it has just lost",
     file: TERM,
-    find: "> QUIET_LINK_MS",
-    replace: ">= 0",
+    find: "!(await peers.isLinkBusy(peers.leader))",
+    replace: "true",
     caughtBy: ofOwners("keepsTerm", "thin-upload"),
   },
   {

@@ -69,6 +69,7 @@ export const search: Search = {
     "thin-lag": { isSupervised: true, lastTrial: "thinLag" },
     "thin-copy": { isSupervised: true, lastTrial: "thinCopy" },
     "thin-upload": { isSupervised: true, lastTrial: "thinUpload", isOwnerThin: true, hasHealthCheck: true },
+    "thin-loss": { isSupervised: true, lastTrial: "thinLoss" },
     "thin-cut": { isSupervised: true, lastTrial: "thinCut", lagsAtCut: true },
     "thin-swap": { isSupervised: true, lastTrial: "thinSwap" },
   },

@@ -62,6 +62,7 @@ export const VOLUME_SITUATIONS = [
   "a dead owner is replaced while a restarted machine copies the volume",
   "a dead owner is replaced while a standby lags",
   "a machine behind a thin link catches up under steady writes",
+  "an upload goes on through a thin link after the standby server has died",
   "an owner behind a thin link stores an upload",
   "the command works on while the two servers are cut off from each other",
   "a server gets the last writes from the third machine",

@@ -16,6 +16,8 @@ const UPLOAD_BYTES_PER_MS = [50, 70];
 const LARGE_BATCH_BYTES = 192 << 10;
 /** With this size, it takes two or three seconds, as a real one does at 3 Mbit/s. */
 const MEDIUM_BATCH_BYTES = 64 << 10;
+/** With these rates, all that the leader may have on the link takes three seconds, as it really does at 5 Mbit/s. */
+const LOSS_BYTES_PER_MS = [170, 200];
 /** Many times a failover, so that servers which take the volume from each other show that. */
 const CUT_MS = 40_000;
 /** For a copy of the whole volume, and a failover. */
@@ -26,7 +28,7 @@ const STEADY_SHARES = [0.15, 0.3];
 /** For so long the leader sends a voter values before it notices that the voter is far behind, with a margin. */
 const NOTICE_MS = 6000;
 
-type ThinTrial = "thinRestart" | "thinLag" | "thinCopy" | "thinUpload" | "thinCut" | "thinSwap";
+type ThinTrial = "thinRestart" | "thinLag" | "thinCopy" | "thinUpload" | "thinLoss" | "thinCut" | "thinSwap";
 
 export class ThinLinkTrials {
   readonly #run: Supervised;
@@ -100,15 +102,29 @@ export class ThinLinkTrials {
     thinUpload: async () => {
       const { world, dice, reach } = this.#run.stage;
       await this.#machines.restartForThinLinks(LARGE_BATCH_BYTES);
+      if (dice.decide("hasNeverOwner", 0.5)) await withNeverOwner(this.#run, this.#machines);
       const [owner, ...standbys] = await this.#machines.settle();
       const isOwnerThin = dice.decide("isOwnerThin", 0.7);
       this.#thin(isOwnerThin ? owner : dice.pick(standbys), dice.pick(UPLOAD_BYTES_PER_MS));
       // The owner's last commits were on the good link.
       await world.sleep(FORGET_MS + 1000);
-      await this.#upload(UPLOAD_BYTES / 2, () =>
-        assert.deepEqual(this.#run.commands.owners, [], "keepsTerm: an upload ends a term without any fault"),
-      );
+      await this.#upload(UPLOAD_BYTES / 2, () => this.#checkTerm());
       if (isOwnerThin) reach("an owner behind a thin link stores an upload");
+    },
+
+    /** The batches have grown on the link between the servers, and the third machine has yet to fetch them. */
+    thinLoss: async () => {
+      const { stage, commands } = this.#run;
+      const { world, dice, reach } = stage;
+      const { server, third } = await this.#setUp(MEDIUM_BATCH_BYTES);
+      this.#thin(third, dice.pick(LOSS_BYTES_PER_MS));
+      commands.upload = { leftBytes: Number.POSITIVE_INFINITY, pauseMs: 0.5 };
+      await world.sleep(dice.pick([100, 300, 1000]));
+      world.crash(server);
+      await world.sleep(CUT_MS);
+      this.#checkTerm();
+      await this.#upload(UPLOAD_WRITE_BYTES);
+      reach("an upload goes on through a thin link after the standby server has died");
     },
 
     thinCut: async () => {
@@ -153,6 +169,10 @@ export class ThinLinkTrials {
   async #setUp(batchBytes: number): Promise<TwoServers> {
     await this.#machines.restartForThinLinks(batchBytes);
     return withNeverOwner(this.#run, this.#machines);
+  }
+
+  #checkTerm(): void {
+    assert.deepEqual(this.#run.commands.owners, [], "keepsTerm: an upload ends the term of a sound owner");
   }
 
   /** How many snapshots its current process has installed. */

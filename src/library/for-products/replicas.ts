@@ -41,6 +41,7 @@ export { REPLICA_SIZES } from "../replica/sizes.js";
 export { keepAsking, newestAssignment } from "../replica/startup/asking.js";
 export { JoinInterrupted } from "../replica/startup/decide.js";
 export { type Ask, paced } from "../replica/startup/paced-asking.js";
+export { MOST_HELD_BYTES } from "../replica/state/log-hold.js";
 export { WitnessMachine } from "../replica/state/witness-machine.js";
 export type {
   Logger,

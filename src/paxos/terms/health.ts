@@ -66,7 +66,7 @@ export interface AilingVoter {
   readonly ailment: Ailment;
 }
 
-/** Replica `id` needs the log after a slot. The slots up to there are on its disk, or in the snapshot that it copies. */
+/** Replica `id` needs the log after a slot. The earlier slots are on its disk, or in the snapshot that it copies. */
 export interface LogPosition {
   readonly id: ReplicaId;
   readonly neededAfter: Slot;

@@ -12,6 +12,8 @@ import type { VolumeSizes } from "./sizes.js";
 const DELAY_MS = 100;
 /** A commit that takes longer is stalled. */
 const STALL_MS = 500;
+/** So is one that takes longer than this while changes wait for it. Between servers, a full batch is quicker. */
+const FULL_STALL_MS = 100;
 
 export interface CommitterPorts extends CommitPorts {
   readonly clock: Clock;
@@ -82,7 +84,7 @@ export class Committer {
   /** On a thin link, one slow commit follows the other, so the next one counts from its start. */
   get isStalled(): boolean {
     const ms = Math.max(this.#lastCommitMs, this.#ports.clock.now() - this.#sentAt);
-    return this.#inFlight !== null && ms > STALL_MS;
+    return this.#inFlight !== null && ms > (this.isFull ? FULL_STALL_MS : STALL_MS);
   }
 
   change<T>(make: (batch: Batch) => T): T {

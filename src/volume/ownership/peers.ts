@@ -39,6 +39,8 @@ export type Question =
   | { readonly kind: "setStopped"; readonly isStopped: boolean }
   | { readonly kind: "beRemoved"; readonly isOn: boolean };
 
+const QUIET_LINK_MS = 5000;
+
 export type PeerDatabase = Pick<ReplicatedDatabase, "status" | "members" | "catchUp"> & SupervisorCalls;
 
 /** Make it when the replica is ready or has a link, because discovery gives it its id only then. */
@@ -71,9 +73,9 @@ export class Peers {
     return this.#database.status().connected.includes(member);
   }
 
-  /** For how long the link to that member has not been busy with a slow message. */
-  msSinceCarrying(member: number): Promise<number> {
-    return this.#database.msSinceCarrying(member);
+  /** Whether the link to that member has lately been busy with a slow message. */
+  async isLinkBusy(member: number): Promise<boolean> {
+    return (await this.#database.msSinceCarrying(member)) <= QUIET_LINK_MS;
   }
 
   /** Whether every member has a release with this feature, and can no longer go back (V7). */

@@ -352,8 +352,10 @@ export class Supervisor {
 
   /** A better machine goes first, but only for one timeout, because a guard must not cause the outage (M8, M18). */
   get #hasWaited(): boolean {
-    const { clock, peers, settings } = this.#ports;
-    return peers.members().length === 1 || clock.now() >= this.#vacantSince! + settings.failoverTimeoutMs;
+    const { clock, settings } = this.#ports;
+    return (
+      this.#candidates.others.length === 0 || clock.now() >= this.#vacantSince! + settings.failoverTimeoutMs
+    );
   }
 
   get #isAbstaining(): boolean {

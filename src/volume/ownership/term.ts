@@ -29,7 +29,6 @@ const MAX_DRIFT = 1.05;
 const MARGIN_MS = 250;
 const LEAD_CHECK_MS = 1000;
 const MAX_LEAD_PAUSE_MS = 600_000;
-const QUIET_LINK_MS = 5000;
 /** In these, it has not outwaited its predecessor and mounted yet. */
 const EARLY_PHASES: readonly Phase[] = ["claiming", "waiting", "preparing", "mounting"];
 
@@ -331,7 +330,7 @@ export class Term {
     const { clock, peers } = this.#ports;
     let pauseMs = LEAD_CHECK_MS;
     while (!this.signal.aborted && this.#state.successor === null) {
-      if (peers.isFollower && (await peers.msSinceCarrying(peers.leader)) > QUIET_LINK_MS) {
+      if (peers.isFollower && !(await peers.isLinkBusy(peers.leader))) {
         await peers.moveLeader(peers.self);
         await sleep(clock, pauseMs, this.signal);
         pauseMs = Math.min(MAX_LEAD_PAUSE_MS, 2 * pauseMs);

@@ -5,6 +5,7 @@ import { MemberError } from "../../../library/for-products/errors.js";
 import { ofDataDirectory } from "../../../library/for-products/files.js";
 import {
   failsUnlessBusy,
+  MOST_HELD_BYTES,
   type Platform,
   pause,
   REPLICA_SIZES,
@@ -14,7 +15,6 @@ import {
   waitUntil,
 } from "../../../library/for-products/replicas.js";
 import { SEGMENT_BYTES } from "../../../library/for-products/storage.js";
-import { MOST_HELD_BYTES } from "../../../library/replica/state/log-hold.js";
 import { defaultConfig } from "../../../paxos/cluster/genesis.js";
 import { Paxos } from "../../../paxos/paxos.js";
 import { backlogOf } from "../../machine/inspection.js";

@@ -14,6 +14,8 @@ import { retransmitTimeout } from "./retransmit-timeout.js";
 export const MAX_IN_FLIGHT_BYTES = 8 << 20;
 /** In units of T: how long a value may wait behind others. */
 const TARGET_DELAY = 0.1;
+/** In units of T: how long all values in flight together may take, at the rate that the last one has shown. */
+const MAX_DELAY = 1;
 /** Counted for each value in addition to its length, which limits the number of small values. */
 const OVERHEAD_BYTES = 4 << 10;
 /** In units of T: the lag at which a voter becomes far behind, and the lag at which that ends. */
@@ -74,8 +76,10 @@ export class Progress {
   isFarBehind = false;
   /** The commit index that this voter is to reach next, and since when it has been the leader's; null at first. */
   goal: { readonly slot: Slot; readonly since: number } | null = null;
+  readonly maxDelayMs: number;
 
   constructor(electionMs: number) {
+    this.maxDelayMs = MAX_DELAY * electionMs;
     this.allowance = new Allowance(MAX_IN_FLIGHT_BYTES, electionMs * TARGET_DELAY);
   }
 
@@ -179,7 +183,10 @@ function arrive(progress: Progress, hasArrived: (entry: Inflight) => boolean, no
     if (entry.isCopy) continue;
     progress.lately = now - entry.sentAt;
     progress.losses = 0;
-    progress.allowance.arrived(entry.sentAt, entry.ahead, now);
+    // Values that each go alone would raise the limit until a burst took many seconds on a thin link.
+    if (progress.lately > progress.maxDelayMs)
+      progress.allowance.limitTo(((entry.ahead + entry.bytes) * progress.maxDelayMs) / progress.lately, now);
+    else progress.allowance.arrived(entry.sentAt, entry.ahead, now);
   }
   progress.parcels.length = kept;
 }

@@ -10,7 +10,10 @@ import { sendReadRound } from "../heartbeats/hooks.js";
 import { needsRound, OWN_READ, type ReadRequest } from "./state.js";
 
 /** Beyond so many heartbeat rounds in progress, reads wait for one to end, and share the next. */
-const MAX_ROUNDS = 4;
+const MAX_QUICK_ROUNDS = 4;
+/** Behind a busy link, that wait would double their time. So a further round begins this often, in units of T. */
+const SLOW_ROUND_INTERVAL = 0.5;
+const MAX_ROUNDS = 32;
 
 /** Asks the leader, which may be this replica, for the slot of all new reads. It also repeats late requests. */
 export function request(p: PaxosState, now: number, out: Outbox): void {
@@ -68,13 +71,19 @@ export function hasRecovered(p: PaxosState): boolean {
 /** Starts a heartbeat round for the waiting reads. The rounds in progress began too early to confirm them (R1). */
 export function startRound(p: PaxosState, now: number, out: Outbox): void {
   const { reads, learner } = p;
-  if (!p.isLeading || reads.waiting.length === 0 || reads.rounds.length >= MAX_ROUNDS) return;
+  if (!p.isLeading || reads.waiting.length === 0 || !mayStartRound(p, now)) return;
   if (!hasRecovered(p)) return;
   const slot = learner.chosenUpTo;
   sendReadRound(p, now, out);
   reads.ride(p.heartbeats.round, slot, p.membership);
   // The leader may be a quorum by itself.
   confirmReads(p, out);
+}
+
+function mayStartRound({ reads, heartbeats, electionMs }: PaxosState, now: number): boolean {
+  if (reads.rounds.length < MAX_QUICK_ROUNDS) return true;
+  const lastSentAt = heartbeats.sentAt(reads.rounds.at(-1)!.round) ?? Number.NEGATIVE_INFINITY;
+  return reads.rounds.length < MAX_ROUNDS && now - lastSentAt >= SLOW_ROUND_INTERVAL * electionMs;
 }
 
 /** Answers the reads whose round a phase-2 quorum has acknowledged, among the voters of the slot after theirs (R1). */
