@@ -53,7 +53,7 @@ export class Allowance {
     }
   }
 
-  /** For a caller that knows better. A receiver that is slow even for a single value shows no waiting. */
+  /** Lowers the limit to at most `bytes`, although nothing may have had to wait. */
   limitTo(bytes: number, now: number): void {
     this.#change(Math.min(this.bytes, bytes), now);
   }

@@ -5,6 +5,7 @@ import { allKnow } from "../base/protocol-versions.js";
 import * as diskSpace from "./extensions/disk-space/steps.js";
 import * as divergence from "./extensions/divergence/steps.js";
 import * as election from "./extensions/election/steps.js";
+import * as flowControl from "./extensions/flow-control/steps.js";
 import * as forwarding from "./extensions/forwarding/steps.js";
 import * as health from "./extensions/health/steps.js";
 import { sendHeartbeat } from "./extensions/heartbeats/hooks.js";
@@ -121,6 +122,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       return;
     case "carrying":
       p.forwarding.postponeRepeat(event.peer, now);
+      flowControl.onCarrying(p, event.peer, now);
       if (event.isSlowPeer !== true) stalls.discountLongMessage(p, event.peer, now);
       return;
     case "stalled":

@@ -125,8 +125,8 @@ export class Paxos {
   }
 
   /** What the other connected replicas with a state need of the log, according to the leader (L6). */
-  get positions(): readonly LogPosition[] {
-    return knownPositions(this.state);
+  positions(now: number): readonly LogPosition[] {
+    return knownPositions(this.state, now);
   }
 
   /** How many more failures the cluster can survive, and which voters ail, according to the leader (E9). */

@@ -63,7 +63,7 @@ test("P9: a voter that is far behind gets no values until it is needed, or has c
   assert.ok(cluster.hasExecuted(3, "c10"), "it has learned the value from its own vote");
 });
 
-test("P9: at its limit it declines, the leader keeps its ballot and answers reads, and writes resume", () => {
+test("P9 reads: at its limit it declines, the leader keeps its ballot and answers reads, and writes resume", () => {
   const cluster = new WithGap();
   const { ballot } = cluster.core(1);
   cluster.crash(2);
@@ -92,6 +92,19 @@ test("P9: the leader also keeps its ballot if the voter that declines has a slow
   cluster.run(10 * T);
   assert.equal(cluster.write(1), 1);
   assert.equal(cluster.core(1).ballot, ballot);
+});
+
+test("P9: a voter that declines holds up nobody while the others can vote, even if one of them ails", () => {
+  const cluster = new WithGap();
+  cluster.crash(2);
+  cluster.write(MAX_VOTES + 3);
+  cluster.restart(2);
+  cluster.step(2, { kind: "health", health: { ailment: "slowDisk", hasBacklog: false } });
+  cluster.run(10 * T);
+  const { flows } = cluster.core(1).state;
+  flows.to(2).isFarBehind = true;
+  cluster.step(1, { kind: "tick" });
+  assert.deepEqual([flows.needsAllVoters, flows.waitsForCatchUp], [true, false]);
 });
 
 test("P9: once its gap is filled, a restarted voter learns from all its votes", () => {
@@ -125,7 +138,7 @@ test("P9: at its limit it still votes for what a new leader recovers", () => {
   assert.ok(cluster.run(20 * T, () => cluster.hasExecuted(2, `c${6 + MAX_VOTES}`)));
 });
 
-test("P9: a voter without any room still votes at its gap, or nothing could ever be chosen", () => {
+test("P9 gap: a voter without any room still votes at its gap, or nothing could ever be chosen", () => {
   const cluster = new Cluster({ replicas: 3, autoSync: true, sizes: { ...CORE_SIZES, maxVotes: 0 } });
   cluster.elect(1);
   cluster.propose(1, "a");

@@ -19,7 +19,7 @@ export const FAR_MUTANTS: readonly Mutant[] = [
     name: "L6 followers",
     what: "only the leader keeps the log for a replica that is reading it",
     file: "src/paxos/extensions/heartbeats/hooks.ts",
-    find: "positions: knownPositions(p)",
+    find: "positions: knownPositions(p, now)",
     replace: "positions: []",
     caughtBy: TRIAL,
   },

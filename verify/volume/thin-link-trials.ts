@@ -1,5 +1,5 @@
-// Trials in which one machine is behind a thin link (M7, M10, M18, L6, P9). Each begins with a command that has run for a while
-// on a calm cluster. The log is short, so a machine that misses an upload has to copy the whole volume.
+// Trials in which one machine is behind a thin link (M7, M10, M18, L6, P9). Each begins with a command that has run
+// for a while on a calm cluster. The log is short, so a machine that misses an upload has to copy the whole volume.
 import assert from "node:assert/strict";
 import { FORGET_MS } from "../../src/volume/files/batch-limit.js";
 import type { FlawedMachines, Supervised } from "./flawed-machines.js";

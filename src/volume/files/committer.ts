@@ -12,7 +12,7 @@ import type { VolumeSizes } from "./sizes.js";
 const DELAY_MS = 100;
 /** A commit that takes longer is stalled. */
 const STALL_MS = 500;
-/** So is one that takes longer than this while changes wait for it. Between servers, a full batch is quicker. */
+/** So is one that takes longer than this while changes wait for it. On a fast link, a full batch takes less. */
 const FULL_STALL_MS = 100;
 
 export interface CommitterPorts extends CommitPorts {

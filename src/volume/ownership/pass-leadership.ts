@@ -25,10 +25,10 @@ export async function keepPassingLeadership(
     const hasBeenCalm = clock.now() > pausedUntil + MAX_PAUSE_MS;
     pauseMs = hasBeenCalm ? CHECK_MS : Math.min(MAX_PAUSE_MS, 2 * pauseMs);
     // The cluster would take the leadership from a member behind a busy link again (E8), and two changes in a row can
-    // outlast the owner's lease. If the thin link is this machine's own, all links are busy.
+    // outlast the owner's lease. So such a member comes last.
     const areBusy = await Promise.all(reachable.map((id) => peers.isLinkBusy(id)));
     const quiet = reachable.filter((_, i) => !areBusy[i]);
-    for (const id of quiet.length > 0 ? quiet : reachable) if (await peers.moveLeader(id)) break;
+    for (const id of new Set([...quiet, ...reachable])) if (await peers.moveLeader(id)) break;
     pausedUntil = clock.now() + pauseMs;
   }
 }

@@ -101,8 +101,8 @@ export class CoreWatch implements Core {
     return this.paxos.declinesVotes;
   }
 
-  get positions(): readonly LogPosition[] {
-    return this.paxos.positions;
+  positions(now: number): readonly LogPosition[] {
+    return this.paxos.positions(now);
   }
 
   health(now: number): HealthSurvey {

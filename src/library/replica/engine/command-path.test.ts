@@ -25,7 +25,7 @@ function fixture(step: Step, isProposing = true) {
     isProposing,
     isHolding: false,
     declinesVotes: false,
-    positions: [],
+    positions: () => [],
     chosenUpTo: 0,
     heardUpTo: 0,
     promised: 0,

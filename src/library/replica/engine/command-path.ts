@@ -39,9 +39,9 @@ export interface Core {
   readonly promised: Ballot;
   readonly isHolding: boolean;
   readonly declinesVotes: boolean;
-  readonly positions: readonly LogPosition[];
   readonly memberships: Memberships;
   syncedUpTo(replica: ReplicaId): Slot;
+  positions(now: number): readonly LogPosition[];
   holdsLease(now: number): boolean;
   mayRefuse(replica: ReplicaId, now: number): boolean;
   knowsToBeFull(replica: ReplicaId): boolean;

@@ -383,7 +383,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
       isWanted: (from, slot) => this.#keeper?.isWanted(slot) ?? this.#divergence.isWanted(from, slot),
       isTrusted: () => this.#divergence.isTrusted,
       linked: () => peers.linked,
-      positions: () => this.#core.positions,
+      positions: () => this.#core.positions(options.clock.now()),
       onHealed: () => this.#divergence.healed(),
       onInstalled: (hasExecuted) => {
         this.#past.copied();

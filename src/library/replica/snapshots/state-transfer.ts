@@ -34,7 +34,7 @@ import { SnapshotSender } from "./sender.js";
 const PAUSE_MS = 20;
 /** Of the log's tail so much stays while the disk is full. */
 const TAIL_OF_FULL = 1 / 4;
-const NO_ROOM_TO_HOLD = say`the disk has too little free space to keep the log for a ${REPLICA} that is catching up, which may have to copy the whole state again`;
+const NO_ROOM_TO_HOLD = say`the disk has too little free space to keep the log for any ${REPLICA} that is catching up, which would then have to copy the whole state again`;
 
 /** The parts of the data directory that snapshots are made from and installed in. */
 export interface TransferStorage<C, R, Q, A> {

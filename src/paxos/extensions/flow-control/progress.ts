@@ -63,6 +63,8 @@ export class Progress {
   overtakenBy = 0;
   /** When a long message last made progress on the connection. */
   movedAt = Number.NEGATIVE_INFINITY;
+  /** The same, but even if that earns this voter no patience, because its link is much slower than the others (E8). */
+  carriedAt = Number.NEGATIVE_INFINITY;
   /**
    * Whether this voter lacks a proposal that was lost or had no room. It gets no new proposals until those have been
    * sent.
@@ -183,10 +185,11 @@ function arrive(progress: Progress, hasArrived: (entry: Inflight) => boolean, no
     if (entry.isCopy) continue;
     progress.lately = now - entry.sentAt;
     progress.losses = 0;
-    // Values that each go alone would raise the limit until a burst took many seconds on a thin link.
-    if (progress.lately > progress.maxDelayMs)
+    progress.allowance.arrived(entry.sentAt, entry.ahead, now);
+    // Values that each go alone would raise the limit until a burst took many seconds on a thin link. A slow disk is
+    // left alone, since it may well take more at a time.
+    if (progress.lately > progress.maxDelayMs && progress.carriedAt > entry.sentAt)
       progress.allowance.limitTo(((entry.ahead + entry.bytes) * progress.maxDelayMs) / progress.lately, now);
-    else progress.allowance.arrived(entry.sentAt, entry.ahead, now);
   }
   progress.parcels.length = kept;
 }

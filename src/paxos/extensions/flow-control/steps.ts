@@ -38,6 +38,12 @@ function sendMissing(p: PaxosState, peer: ReplicaId, now: number, out: Outbox): 
   sendAccepts(p, [peer], missing, out);
 }
 
+/** A long message is making slow progress on the link to `peer`. */
+export function onCarrying(p: PaxosState, peer: ReplicaId, now: number): void {
+  const progress = p.flows.others.get(peer);
+  if (progress !== undefined) progress.carriedAt = now;
+}
+
 /** Looks for proposals that take too long: on the way to a follower, on the leader's own disk, or to be chosen. */
 export function watchProposals(p: PaxosState, now: number, out: Outbox): void {
   if (!p.isLeading) return;

@@ -3,13 +3,14 @@
 // it lacks (P9). Such a voter gets all other messages. This is safe, because to withhold a value is to lose a message.
 import type { PaxosState } from "../../state.js";
 import type { ReplicaId } from "../../terms/ballot.js";
-import { canVoteWith } from "../../terms/health.js";
+import type { Ailment } from "../../terms/health.js";
 import { isPhase2Quorum, type Membership } from "../../terms/membership.js";
 import { ailmentOf } from "../health/hooks.js";
 import { isWitness } from "../witness/hooks.js";
 
 /** In units of T: how long a voter may take to answer before those without values take its place. */
 const VOTER_TIMEOUT = 0.5;
+const ABSENCES: readonly (Ailment | null)[] = ["unreachable", "silent"];
 
 /** This runs once a turn, before anything is proposed. */
 export function watch(p: PaxosState, now: number): void {
@@ -42,11 +43,14 @@ function declines(p: PaxosState, voter: ReplicaId): boolean {
 
 function waitsForCatchUp(p: PaxosState, now: number): boolean {
   const { voters } = p.membership;
-  const voting = voters.filter((voter) => canVoteWith(ailmentOf(p, voter, now)));
+  // A voter with another ailment may still vote, be it slowly or only for a deletion.
+  const voting = voters.filter(
+    (voter) => !declines(p, voter) && !ABSENCES.includes(ailmentOf(p, voter, now)),
+  );
   return voters.some((voter) => declines(p, voter)) && !isPhase2Quorum(p.membership, voting);
 }
 
-/** Whether the voters that always get values, and answer, are a quorum. The leader itself counts if its disk keeps up. */
+/** Whether the voters that always get values, and answer, are a quorum. The leader counts if its disk keeps up. */
 function hasRegularQuorum(p: PaxosState, membership: Membership, now: number): boolean {
   const timeout = VOTER_TIMEOUT * p.electionMs;
   const answering = membership.voters.filter((voter) => {

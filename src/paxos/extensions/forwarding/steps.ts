@@ -24,7 +24,7 @@ export function forwardCommands(p: PaxosState, now: number, out: Outbox): void {
   }
 }
 
-/** The caller has given up. The command may be chosen even so, if it has left this replica or is proposed. */
+/** The caller has given up. The command may be chosen even so. */
 export function onAbandon({ forwarding, proposer, self }: PaxosState, number: number): void {
   const command = forwarding.pending.get(number);
   forwarding.drop(number);

@@ -106,12 +106,15 @@ export function takeSurvey(p: PaxosState, now: number): HealthSurvey {
 }
 
 /** What the other followers with a state need of the log. A follower has that from the leader's last heartbeat (L6). */
-export function knownPositions(p: PaxosState): LogPosition[] {
+export function knownPositions(p: PaxosState, now: number): LogPosition[] {
   if (!p.isLeading) return (p.health.survey?.positions ?? []).filter(({ id }) => id !== p.self);
   return [...p.heartbeats.synced]
     .filter(([id]) => p.election.linked.has(id) && !isWitness(p, id))
     .map(([id, syncedUpTo]) => {
-      const copiedSlot = p.health.reports.get(id)?.copiedSlot ?? 0;
+      const report = p.health.reports.get(id);
+      // The copy of a replica that is frozen, or whose disk hangs, makes no progress.
+      const isStuck = isSilent(p, id, now) || report?.ailment === "slowDisk";
+      const copiedSlot = isStuck ? 0 : (report?.copiedSlot ?? 0);
       return { id, neededAfter: Math.max(syncedUpTo, copiedSlot), isCopying: copiedSlot > syncedUpTo };
     });
 }

@@ -29,7 +29,7 @@ export function noteCommitIndexSent(p: PaxosState): void {
 /** Starts a round of heartbeats to every replica. */
 export function sendHeartbeat(p: PaxosState, now: number, out: Outbox): void {
   noteCommitIndexSent(p);
-  const survey = p.health.sendsSurvey ? { ...takeSurvey(p, now), positions: knownPositions(p) } : null;
+  const survey = p.health.sendsSurvey ? { ...takeSurvey(p, now), positions: knownPositions(p, now) } : null;
   if (survey !== null) p.health.note(survey, now);
   sendRound(p, p.heartbeats.begin(now, p.heartbeatMs), p.audience, survey, now, out);
 }
