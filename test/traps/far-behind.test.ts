@@ -144,3 +144,13 @@ test("P9 gap: a voter without any room still votes at its gap, or nothing could 
   cluster.propose(1, "a");
   assert.ok(cluster.run(T, () => cluster.hasExecuted(3, "a")));
 });
+
+test("R1 busy link: while earlier rounds are still on their way, a read gets its own after T/2", () => {
+  const cluster = new WithGap();
+  const { reads } = cluster.core(1).state;
+  cluster.crash(2);
+  cluster.post = () => {};
+  for (let i = 0; i < 5; i += 1) cluster.read(1);
+  assert.deepEqual([reads.rounds.length, reads.waiting.length], [4, 1]);
+  assert.ok(cluster.run(0.7 * T, () => reads.rounds.length === 5));
+});

@@ -85,7 +85,7 @@ export const FAR_MUTANTS: readonly Mutant[] = [
     file: "src/paxos/extensions/reads/steps.ts",
     find: "reads.rounds.length < MAX_ROUNDS",
     replace: "false",
-    caughtBy: { search: "volume", scenario: "thin-loss", check: "keepsTerm" },
+    caughtBy: { tests: "test/traps/far-behind.test.ts" },
   },
   {
     name: "P9 gap",

@@ -449,8 +449,8 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     name: "volume slow commits blamed",
     what: "M20: a series of slow commits counts against the command's health",
     file: `${FILES}/committer.ts`,
-    find: "Math.max(this.#lastCommitMs, ",
-    replace: "Math.max(0, ",
+    find: "ms > (this.isFull ? FULL_STALL_MS : STALL_MS)",
+    replace: "this.#ports.clock.now() - this.#sentAt > STALL_MS",
     caughtBy: ofOwners("leavesAlone", "thin-upload"),
   },
   {
