@@ -107,6 +107,12 @@ test("P9: a voter that declines holds up nobody while the others can vote, even 
   assert.deepEqual([flows.needsAllVoters, flows.waitsForCatchUp], [true, false]);
 });
 
+test("P9: it also says that it declines if all its votes are near its gap", () => {
+  const cluster = new WithGap({ maxVotes: 0 });
+  assert.equal(cluster.votes, 0);
+  assert.equal(cluster.core(3).declinesVotes, true);
+});
+
 test("P9: once its gap is filled, a restarted voter learns from all its votes", () => {
   const cluster = new WithGap({ maxVotes: 1200, catchUpEntries: 8 });
   cluster.crash(2);

@@ -58,11 +58,12 @@ export class Operator {
       const successorOf = (old: ReplicaId) =>
         members.find(({ replaces, goal }) => replaces === old && goal !== "gone");
       const missing = members.find(({ id, goal }) => this.#isGone(id) && goal !== "gone" && !successorOf(id));
-      const held = members.find(
+      const learners = members.filter(
         ({ goal, replaces }) => goal === "learner" && members.some(({ id }) => id === replaces),
       );
+      const held = learners.find(({ replaces }) => this.#isGone(replaces!)) ?? learners[0];
       if (missing !== undefined) await this.#mend(missing);
-      else if (held !== undefined) await this.#promote(held.id);
+      else if (held !== undefined) await this.#promote(held);
       else return this.settle();
     }
     return !core.isOver;
@@ -78,7 +79,11 @@ export class Operator {
     return !this.#core.isOver;
   }
 
-  async #promote(id: ReplicaId): Promise<void> {
+  async #promote({ id, replaces }: MemberStatus): Promise<void> {
+    // Replacing a running member may be refused while a missing one is still being replaced.
+    const isMissing = (member: MemberStatus): boolean => member.isVoter && this.#isGone(member.id);
+    if (!this.#isGone(replaces!))
+      await this.#until("no missing voter", (members) => members.length > 0 && !members.some(isMissing));
     await this.#core.levelAgain(`learner ${id}`, PATIENCE_MS);
     await this.ask(`promote ${id}`, (replica) => replica.promoteMember(id));
   }

@@ -91,5 +91,7 @@ export function lastSlotToVoteIn(p: PaxosState): Slot {
 
 /** At an acceptor: whether it declines the leader's new proposals until it has caught up. */
 export function declinesVotes(p: PaxosState): boolean {
-  return p.catchUp.isBehind(p.learner.chosenUpTo) && lastSlotToVoteIn(p) <= p.acceptor.lastVoteSlot;
+  const { acceptor, catchUp, learner } = p;
+  if (!catchUp.isBehind(learner.chosenUpTo)) return false;
+  return lastSlotToVoteIn(p) <= Math.max(acceptor.lastVoteSlot, catchUp.heardUpTo);
 }
