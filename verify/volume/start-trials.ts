@@ -92,7 +92,8 @@ export function startTrials(run: Supervised, machines: FlawedMachines) {
     async sickAgain(): Promise<void> {
       if (!hasHealthCheck) return;
       const [owner, ...standbys] = await machines.settle();
-      const turnMs = FAILURES_PER_TURN * (VERDICT_MS + MAX_PAUSE_MS + 3000) + MOVE_MS;
+      // The limit of a restart follows from the last start, which may have been slow.
+      const turnMs = FAILURES_PER_TURN * (VERDICT_MS + START_TIMEOUT_MS + MAX_PAUSE_MS + 3000) + MOVE_MS;
       machines.of(owner).ofStart = "neverReady";
       for (const id of standbys) machines.of(id).ofStart = "cannotExecute";
       commands.running!.hang();
