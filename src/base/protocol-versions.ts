@@ -52,6 +52,8 @@ export const SINCE = {
   volumeFormat3: 12,
   /** Heartbeats and their acknowledgements carry the health of the replicas (E9). */
   health: 12,
+  /** The leader sends its own votes to a follower that has a caller (L7). */
+  earlyLearning: 12,
 } as const;
 
 /** The first release with each version. */

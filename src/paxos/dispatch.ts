@@ -4,6 +4,7 @@ import { unreachable } from "../base/assert.js";
 import { allKnow } from "../base/protocol-versions.js";
 import * as diskSpace from "./extensions/disk-space/steps.js";
 import * as divergence from "./extensions/divergence/steps.js";
+import * as earlyLearning from "./extensions/early-learning/steps.js";
 import * as election from "./extensions/election/steps.js";
 import * as flowControl from "./extensions/flow-control/steps.js";
 import * as forwarding from "./extensions/forwarding/steps.js";
@@ -20,7 +21,7 @@ import type { PaxosState } from "./state.js";
 import { catchUpFrom, onLearn, onLearned } from "./steps/learn.js";
 import { countOwnPromise, onPrepare, onPromise, onReject, sendPrepare } from "./steps/phase-1.js";
 import { countOwnVotes, onAccept, onAccepted } from "./steps/phase-2.js";
-import type { ReplicaId } from "./terms/ballot.js";
+import { type ReplicaId, replicaOf } from "./terms/ballot.js";
 import type { Event } from "./terms/event.js";
 import type { Message } from "./terms/message.js";
 import type { Outbox } from "./terms/outbox.js";
@@ -38,7 +39,8 @@ function onMessage(p: PaxosState, from: ReplicaId, m: Message, now: number, out:
       onAccept(p, from, m, now, out);
       return;
     case "accepted":
-      onAccepted(p, from, m, now, out);
+      if (from === replicaOf(m.ballot)) earlyLearning.onLeaderVotes(p, m, out);
+      else onAccepted(p, from, m, now, out);
       return;
     case "reject":
       onReject(p, m, now);
@@ -168,6 +170,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       return;
     case "protocolVersion":
       p.reads.sendsPromise = allKnow(event, "readsWithPromise");
+      p.earlyLearning.isOn = allKnow(event, "earlyLearning");
       p.health.sendsSurvey = allKnow(event, "health");
       return;
     // The health of this replica.
@@ -197,6 +200,7 @@ function onSynced(p: PaxosState, turn: number, now: number, out: Outbox): void {
   leases.onSynced(p, turn);
   countOwnPromise(p, turn, now, out);
   countOwnVotes(p, turn, now, out);
+  earlyLearning.onSynced(p, turn, out);
 }
 
 /** There is a new connection to `peer`. What was sent over the old one may be lost, so it is sent again (P7). */

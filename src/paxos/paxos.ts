@@ -52,11 +52,14 @@ export class Paxos {
     return this.state.isLeading;
   }
 
-  /**
-   * Whether it leads or tries to. If not, a `synced` event causes nothing by itself, and may wait for the next turn.
-   */
+  /** Whether it leads or tries to. */
   get isProposing(): boolean {
     return this.state.proposer.phase !== "idle";
+  }
+
+  /** Whether a `synced` event may cause anything by itself. If not, it may wait for the next turn. */
+  get awaitsSync(): boolean {
+    return this.isProposing || this.state.earlyLearning.waiting.length > 0;
   }
 
   get chosenUpTo(): Slot {

@@ -3,6 +3,7 @@
 import { Damage } from "./extensions/damage/state.js";
 import { DiskSpace } from "./extensions/disk-space/state.js";
 import { Digests } from "./extensions/divergence/state.js";
+import { EarlyLearning } from "./extensions/early-learning/state.js";
 import { Election } from "./extensions/election/state.js";
 import { ProgressTracker } from "./extensions/flow-control/progress.js";
 import { FlowControl } from "./extensions/flow-control/state.js";
@@ -99,6 +100,8 @@ export class PaxosState {
   readonly stalls: Stalls;
   /** The commands of this replica's clients that are not known to be chosen. */
   readonly forwarding: Forwarding;
+  /** The leader's own votes that it has sent, or that this replica has received. */
+  readonly earlyLearning: EarlyLearning;
   /** The linearizable reads that are not answered yet. */
   readonly reads: ReadIndexes;
   /** At the leader: the lease that the acceptors have granted it. */
@@ -145,6 +148,7 @@ export class PaxosState {
     this.flowControl = new FlowControl();
     this.stalls = new Stalls();
     this.forwarding = new Forwarding(self, incarnation);
+    this.earlyLearning = new EarlyLearning();
     this.reads = new ReadIndexes(incarnation);
     this.lease = new Lease();
     this.grant = new Grant(self, recovered.promised, recovered.leaseMs ?? 0, now);
@@ -224,6 +228,7 @@ export class PaxosState {
       flowControl: this.flowControl.copy(),
       stalls: this.stalls.copy(),
       forwarding: this.forwarding.copy(),
+      earlyLearning: this.earlyLearning.copy(),
       reads: this.reads.copy(),
       lease: this.lease.copy(),
       grant: this.grant.copy(),

@@ -59,6 +59,7 @@ function answer(p: PaxosState, now: number, out: Outbox): void {
   // The lease comes first, because a read that it answers needs no round of heartbeats.
   leases.answerReads(p, now, out);
   reads.startRound(p, now, out);
+  reads.answerHeld(p, out);
   forwarding.notifyCallers(p, out);
   // This follows all accepts and heartbeats, because they may have carried the commit index already.
   heartbeats.announceCommitIndex(p, now, out);

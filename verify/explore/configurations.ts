@@ -12,6 +12,8 @@ export interface Configuration<Explored = Space> {
   readonly space: () => Explored;
 }
 
+const TWO_BALLOTS = { replicas: 3, candidates: 2, ballots: 2, slots: 1, crashes: 0 };
+
 export const CONFIGURATIONS: readonly Configuration[] = [
   {
     name: "single-decree",
@@ -77,6 +79,11 @@ export const SMALL_CONFIGURATIONS: readonly Configuration[] = [
       new PaxosSpace({ replicas: 3, maxVotes: 0, candidates: 2, ballots: 2, slots: 2, crashes: 0 }),
   },
   {
+    name: "follower-learns",
+    what: "3 replicas whose followers count the leader's vote, 2 ballots, 1 slot, one crash and restart",
+    space: () => new PaxosSpace({ ...TWO_BALLOTS, hasCallers: true, crashes: 1 }),
+  },
+  {
     name: "three-voters-become-four",
     what: "4 replicas, 1 ballot, 2 slots, loss and duplication, no crash",
     space: () => {
@@ -99,8 +106,6 @@ export const SMALL_CONFIGURATIONS: readonly Configuration[] = [
   },
 ];
 
-const TWO_BALLOTS = { replicas: 3, candidates: 2, ballots: 2, slots: 1, crashes: 0 };
-
 /** Each has one read, which a leader may answer without a heartbeat round (R8). */
 export const READ_CONFIGURATIONS: readonly Configuration<ReadSpace>[] = [
   {
@@ -112,6 +117,11 @@ export const READ_CONFIGURATIONS: readonly Configuration<ReadSpace>[] = [
     name: "read-hidden-end",
     what: "the same, but the replica starts again with the end of its log damaged",
     space: () => new ReadSpace({ ...TWO_BALLOTS, crashes: 1, mayHide: true }),
+  },
+  {
+    name: "read-follower-learns",
+    what: "a read among 3 replicas whose followers count the leader's vote, 2 ballots, 1 slot, no crash",
+    space: () => new ReadSpace({ ...TWO_BALLOTS, hasCallers: true }),
   },
   {
     name: "read-witness",

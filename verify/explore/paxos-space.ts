@@ -45,6 +45,8 @@ export interface PaxosConfiguration {
   readonly witness?: ReplicaId;
   /** A replica with this many votes declines further ones (P9). Alpha is then 1, or it would decline none. */
   readonly maxVotes?: number;
+  /** Each command is forwarded by a follower, to which the leader sends its own vote (L7). */
+  readonly hasCallers?: boolean;
 }
 
 const SYNC = 0;
@@ -146,15 +148,7 @@ export class PaxosSpace implements Space {
   start(): void {
     const { replicas } = this.#options;
     for (let at = 0; at < replicas; at += 1) {
-      this.next[2 * at] = this.#lifeId(
-        new ReplicaLife(
-          at + 1,
-          this.#memberships,
-          replicas,
-          this.#options.mayHide === true,
-          this.#options.maxVotes,
-        ),
-      );
+      this.next[2 * at] = this.#lifeId(new ReplicaLife(at + 1, this.#memberships, replicas, this.#options));
       this.next[2 * at + 1] = this.#sets.empty;
     }
     this.next[2 * replicas] = UNDECIDED;

@@ -24,6 +24,12 @@ interface Request {
   readonly message: Message;
 }
 
+interface Reaction {
+  readonly messages: readonly Message[];
+  /** The slot with which the leader will answer once it is chosen (R9). */
+  readonly heldFor: Slot | undefined;
+}
+
 export class ReadSpace implements Space {
   readonly width: number;
   readonly next: Int32Array;
@@ -108,7 +114,7 @@ export class ReadSpace implements Space {
     let number = this.#sent.get(lifeNumber, request);
     if (number >= 0) return number;
     const life = this.#paxos.lifeIn(state, at);
-    const message = this.#turn(life, request).find(({ kind }) => kind === "readIndex");
+    const message = this.#turn(life, request).messages.find(({ kind }) => kind === "readIndex");
     const sent = message && { from: life.id, message };
     number = sent === undefined ? NO_REQUEST : this.#requests.id(JSON.stringify(sent), () => sent);
     this.#sent.set(lifeNumber, request, number);
@@ -119,17 +125,17 @@ export class ReadSpace implements Space {
     const lifeNumber = this.#paxos.lifeNumberIn(state, at);
     let slot = this.#answered.get(lifeNumber, request);
     if (slot >= 0) return slot;
-    const messages = this.#turn(this.#paxos.lifeIn(state, at), request);
-    slot = messages.find((message) => message.kind === "readIndexReply")?.slot ?? NO_ANSWER;
+    const { messages, heldFor } = this.#turn(this.#paxos.lifeIn(state, at), request);
+    slot = messages.find((message) => message.kind === "readIndexReply")?.slot ?? heldFor ?? NO_ANSWER;
     if (slot !== NO_ANSWER) this.answers += 1;
     this.#answered.set(lifeNumber, request, slot);
     return slot;
   }
 
   /** What a replica sends when it gets the request, or without one, a read of its own. */
-  #turn(life: ReplicaLife, request: number): Message[] {
+  #turn(life: ReplicaLife, request: number): Reaction {
     const arriving = this.#requests.values[request] ?? null;
-    if (arriving?.from === life.id) return [];
+    if (arriving?.from === life.id) return { messages: [], heldFor: undefined };
     const event: Event = arriving === null ? { kind: "read", id: 1 } : { kind: "message", ...arriving };
     const core = life.core.copy();
     // Whom it takes for the leader decides only where the request goes, and that is anywhere here.
@@ -139,7 +145,10 @@ export class ReadSpace implements Space {
     core.step({ kind: "protocolVersion", version: PROTOCOL_VERSION }, life.now, outbox);
     core.step(event, life.now, outbox);
     core.endTurn(life.now, outbox);
-    return outbox.sendNow.map(({ message }) => message);
+    return {
+      messages: outbox.sendNow.map(({ message }) => message),
+      heldFor: core.state.reads.held[0]?.slot,
+    };
   }
 
   describe(state: Int32Array, action: number): string {

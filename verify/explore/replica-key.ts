@@ -26,6 +26,12 @@ export function describeCore(p: PaxosState, syncedTurn: number, mayHide: boolean
   ].join("|");
 }
 
+/** All votes that wait become durable with the same sync here, so their turns do not matter. */
+export function describeEarlyLearning({ earlyLearning }: PaxosState): string {
+  const { sentUpTo, unsyncedTurn, waiting } = earlyLearning;
+  return `${sentUpTo} ${unsyncedTurn > 0} ${waiting.map(({ ballot, upTo }) => `${ballot}:${upTo}`)}`;
+}
+
 function textOf(slot: Slot, ballot: Ballot, value: Value): string {
   return `${slot}:${ballot}:${describeValue(value)}`;
 }

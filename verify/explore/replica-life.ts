@@ -6,7 +6,13 @@ import { encodeUtf8 } from "../../src/base/utf8.js";
 import { OWN_READ } from "../../src/paxos/extensions/reads/state.js";
 import { Paxos } from "../../src/paxos/paxos.js";
 import type { CoreOptions } from "../../src/paxos/state.js";
-import { type Ballot, LAST_SLOT, type ReplicaId, type Slot } from "../../src/paxos/terms/ballot.js";
+import {
+  type Ballot,
+  LAST_SLOT,
+  type ReplicaId,
+  replicaOf,
+  type Slot,
+} from "../../src/paxos/terms/ballot.js";
 import type { Event } from "../../src/paxos/terms/event.js";
 import { type MembershipChange, type Memberships, majorityOf } from "../../src/paxos/terms/membership.js";
 import { membershipsAfter } from "../../src/paxos/terms/membership-change.js";
@@ -27,7 +33,7 @@ import {
   type ReplicaGhost,
   type Surroundings,
 } from "./replica-ghost.js";
-import { describeCore } from "./replica-key.js";
+import { describeCore, describeEarlyLearning } from "./replica-key.js";
 
 const HEARTBEAT_MS = 50;
 /** So long that it never passes, except in a takeover, which waits for it. */
@@ -57,6 +63,12 @@ export interface Sent {
   readonly message: Message;
 }
 
+interface LifeOptions {
+  readonly mayHide?: boolean;
+  readonly maxVotes?: number;
+  readonly hasCallers?: boolean;
+}
+
 export class ReplicaLife {
   readonly id: ReplicaId;
   /** Those of the first slot. */
@@ -66,6 +78,8 @@ export class ReplicaLife {
   /** Some replica's log may be damaged at its end, so it matters which slots a leader reports as empty (A8). */
   readonly mayHide: boolean;
   readonly sizes: CoreSizes;
+  /** A leader's commands come from the next replica, which may then learn of them first (L7). */
+  readonly hasCallers: boolean;
   core: Paxos;
   disk: LittleDisk;
   /** Null: everything is on disk. */
@@ -82,14 +96,14 @@ export class ReplicaLife {
     id: ReplicaId,
     memberships: Memberships,
     replicas: number,
-    mayHide: boolean,
-    maxVotes = CORE_SIZES.maxVotes,
+    { mayHide = false, maxVotes = CORE_SIZES.maxVotes, hasCallers = false }: LifeOptions,
   ) {
     this.id = id;
     this.memberships = memberships;
     this.replicas = replicas;
     this.mayHide = mayHide;
     this.sizes = { ...CORE_SIZES, maxVotes };
+    this.hasCallers = hasCallers;
     this.disk = new LittleDisk(0, []);
     this.waiting = null;
     this.ghost = newReplicaGhost(memberships, id);
@@ -121,6 +135,7 @@ export class ReplicaLife {
     return [
       `${this.id} ${this.incarnation} ${this.nextNumber}`,
       describeCore(this.core.state, this.syncedTurn, this.mayHide),
+      this.hasCallers ? describeEarlyLearning(this.core.state) : "",
       this.disk.describe(describeValue),
       describeWaiting(this.waiting),
       describeGhost(this.ghost),
@@ -149,6 +164,8 @@ export class ReplicaLife {
         return message.ballot < this.disk.promised;
       case "promise":
       case "accepted":
+        if (message.kind === "accepted" && replicaOf(message.ballot) !== this.id)
+          return message.upTo <= this.disk.chosenUpTo;
         return proposer.phase === "idle" || proposer.ballot !== message.ballot;
       case "heartbeat":
         if (message.ballot < this.disk.promised) return true;
@@ -177,7 +194,8 @@ export class ReplicaLife {
   }
 }
 
-function start({ id, incarnation, memberships: initial, replicas, disk, now, sizes }: ReplicaLife): Paxos {
+function start(life: ReplicaLife): Paxos {
+  const { id, incarnation, memberships: initial, replicas, disk, now, sizes } = life;
   let memberships = initial;
   for (const { slot, value } of disk.chosenFrom(1)) memberships = membershipsAfter(memberships, slot, value);
   const options: CoreOptions = {
@@ -194,6 +212,7 @@ function start({ id, incarnation, memberships: initial, replicas, disk, now, siz
   const core = new Paxos(options);
   // The read of A8 is not explored. All slots are within alpha of the first, and that is what it would tell.
   core.state.damage.ownReadSlot = 0;
+  core.state.earlyLearning.isOn = life.hasCallers;
   const outbox = new Outbox(0);
   core.step({ kind: "abandonRead", id: OWN_READ }, now, outbox);
   for (let peer = 1; peer <= replicas; peer += 1) {
@@ -234,6 +253,12 @@ export class Act {
     const number = life.nextNumber;
     life.nextNumber += 1;
     const payload = encodeUtf8(commandText(life.id, life.incarnation, number));
+    if (life.hasCallers) {
+      const origin = (life.id % life.replicas) + 1;
+      const commands = [{ origin, incarnation: life.incarnation, number, settled: 0, payload }];
+      this.deliver(origin, { kind: "forward", commands, hops: 1 });
+      return;
+    }
     this.#turn([{ kind: "propose", number, settled: 0, payload }]);
     life.core.step({ kind: "abandon", number }, life.now, new Outbox(life.turn));
   }
@@ -283,7 +308,7 @@ export class Act {
     const { life } = this;
     assert(life.waiting !== null, "a replica syncs when something waits for it");
     const { promise, records, messages } = life.waiting;
-    const isCounting = life.countsOnSync;
+    const isCounting = life.countsOnSync || life.hasCallers;
     life.waiting = null;
     life.disk = life.disk.write(promise, records);
     life.syncedTurn = life.turn;

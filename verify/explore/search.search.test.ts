@@ -80,6 +80,7 @@ test("the small configurations have the expected number of states, and none viol
     "one-prepares": [8120, 21],
     "two-and-a-witness": [64030, 25],
     "no-room-for-votes": [190536, 30],
+    "follower-learns": [98473, 24],
     "three-voters-become-four": [104824, 27],
     "two-voters-are-replaced": [108280, 35],
     "multi-paxos-one-ballot": [15205, 21],

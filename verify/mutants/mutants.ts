@@ -12,6 +12,7 @@ import { DATABASE_MUTANTS } from "./database-mutants.js";
 import { DEPLOY_MUTANTS } from "./deploy-mutants.js";
 import { DIGEST_MUTANTS } from "./digest-mutants.js";
 import { DISCOVERY_MUTANTS } from "./discovery-mutants.js";
+import { EARLY_LEARNING_MUTANTS } from "./early-learning-mutants.js";
 import { ELECTION_MUTANTS } from "./election-mutants.js";
 import { ENGINE_MUTANTS } from "./engine-mutants.js";
 import { FAR_MUTANTS } from "./far-mutants.js";
@@ -48,6 +49,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...WITNESS_MUTANTS,
   ...HEALTH_MUTANTS,
   ...FAR_MUTANTS,
+  ...EARLY_LEARNING_MUTANTS,
   ...DISCOVERY_MUTANTS,
   ...FORK_MUTANTS,
   ...SERVER_MUTANTS,

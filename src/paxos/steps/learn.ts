@@ -1,4 +1,4 @@
-// Learning which values are chosen. The leader learns it first, by counting votes. It then tells the others its commit
+// Learning which values are chosen. The leader learns it by counting votes. It then tells the others its commit
 // index, `chosenUpTo`: every slot up to there is chosen. A replica that lacks some of those values asks for them. All
 // replicas execute the chosen values in slot order, and so reach the same state (S3, S5). Source: "Paxos Made Simple",
 // sections 2.3 and 3.

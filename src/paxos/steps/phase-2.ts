@@ -2,6 +2,7 @@
 // the value is chosen once a quorum has voted at the leader's ballot. A new leader first recovers the slots that
 // earlier leaders have left open. After that, a command costs only this one round trip (S10). Source: "Paxos Made
 // Simple", section 3.
+import * as earlyLearning from "../extensions/early-learning/hooks.js";
 import * as flowControl from "../extensions/flow-control/hooks.js";
 import * as heartbeats from "../extensions/heartbeats/hooks.js";
 import * as leases from "../extensions/leases/hooks.js";
@@ -31,6 +32,7 @@ export function proposeWaiting(p: PaxosState, now: number, out: Outbox): void {
   for (const { to, count } of flowControl.takeRecipients(p, proposals.length)) {
     sendAccepts(p, to, proposals.slice(0, count), out);
   }
+  earlyLearning.sendOwnVotes(p, proposals, out);
 }
 
 /**
@@ -171,7 +173,9 @@ export function onAccept(p: PaxosState, from: ReplicaId, m: AcceptMessage, now: 
     if (p.learner.isChosen(slot)) continue;
     const value = m.values[slot - m.firstSlot]!;
     const isNew = p.acceptor.vote(slot, m.ballot, value);
-    if (isNew) out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });
+    if (!isNew) continue;
+    out.records.push({ kind: "accepted", slot, ballot: m.ballot, value });
+    earlyLearning.noteVote(p, out);
   }
   onCommitIndex(p, from, m, now, out);
   // In every slot up to `upTo`, this replica has voted at this ballot or knows the chosen value. If it has missed an

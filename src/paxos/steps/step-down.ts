@@ -1,5 +1,6 @@
 // Giving up a ballot. A candidate or leader may do so at any moment without harm: the votes for its proposals stay with
 // the acceptors, and the next leader finds them in phase 1. A ballot that was given up is never led again (P6).
+import * as earlyLearning from "../extensions/early-learning/hooks.js";
 import * as forwarding from "../extensions/forwarding/hooks.js";
 import type { PaxosState } from "../state.js";
 import type { Outbox } from "../terms/outbox.js";
@@ -11,6 +12,7 @@ import type { Outbox } from "../terms/outbox.js";
 export function stepDown(p: PaxosState, now: number, retry: "soon" | "later"): void {
   p.proposer.stop();
   p.lease.giveUp();
+  earlyLearning.stopLeading(p);
   // The reads and commands that were waiting here go to the next leader.
   p.reads.stop();
   forwarding.stopLeading(p);

@@ -1,6 +1,7 @@
 // Explains an arrow or a disk write of the space-time diagram: what it says, and what has become of it.
 
 import { unreachable } from "../../base/assert.js";
+import { replicaOf } from "../../paxos/terms/ballot.js";
 import { grantsLease } from "../../paxos/terms/lease-terms.js";
 import { textOf } from "./replica.js";
 import type { Step } from "./run.js";
@@ -30,7 +31,7 @@ export function tellArrow({ flight, fate, endStep }: Arrow, steps: readonly Step
 }
 
 /** What the sender would say. */
-function wordsOf({ message, purpose }: Flight): string {
+function wordsOf({ from, message, purpose }: Flight): string {
   switch (message.kind) {
     case "prepare":
       return `Promise me ballot ${ballotText(message.ballot)}, and tell me what you have accepted from slot ${message.fromSlot} on.`;
@@ -52,6 +53,8 @@ function wordsOf({ message, purpose }: Flight): string {
       return `Accept ${listOf(values)} at ballot ${ballotText(message.ballot)}.`;
     }
     case "accepted":
+      if (from === replicaOf(message.ballot))
+        return "I have accepted my own proposal, so you can count my vote.";
       return `I have accepted your proposal at ballot ${ballotText(message.ballot)}.`;
     case "reject":
       return `Your ballot ${ballotText(message.ballot)} is too low. I have promised ${ballotText(message.promised)}.`;

@@ -1,5 +1,5 @@
 // Tells what a message does to the replica that receives it.
-import type { Ballot, ReplicaId } from "../../paxos/terms/ballot.js";
+import { type Ballot, type ReplicaId, replicaOf } from "../../paxos/terms/ballot.js";
 import type { AcceptedMessage, AcceptMessage, PromiseMessage } from "../../paxos/terms/message.js";
 import { isNoop } from "../../paxos/terms/value.js";
 import { tellCandidacy } from "./move-story.js";
@@ -29,7 +29,9 @@ export function tellMessage(flight: Flight, change: Change): Story {
     case "accept":
       return tellAccept(from, message, change);
     case "accepted":
-      return tellAccepted(from, message, change);
+      return from === replicaOf(message.ballot)
+        ? tellLeaderVote(from, change)
+        : tellAccepted(from, message, change);
     case "reject":
       return refusal(
         `Proposer ${to} hears that acceptor ${from} has promised ballot ${ballotText(message.promised)}. ${givingUp(message.ballot, change)}`,
@@ -224,6 +226,11 @@ function tellAccepted(from: ReplicaId, message: AcceptedMessage, change: Change)
     "",
     "L1",
   );
+}
+
+function tellLeaderVote(from: ReplicaId, change: Change): Story {
+  const what = `Learner ${change.after.id} gets the vote of acceptor ${from}, the leader${upTo(change)}.`;
+  return story(what, "With its own vote on disk, that is a majority. It need not wait to be told.", "L7");
 }
 
 function tellCommitIndex(from: ReplicaId, change: Change): Story {

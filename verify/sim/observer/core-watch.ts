@@ -135,8 +135,8 @@ export class CoreWatch implements Core {
     return this.paxos.memberships;
   }
 
-  get isProposing(): boolean {
-    return this.paxos.isProposing;
+  get awaitsSync(): boolean {
+    return this.paxos.awaitsSync;
   }
 
   get isHolding(): boolean {

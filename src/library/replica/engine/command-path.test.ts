@@ -10,7 +10,7 @@ import { CommandPath, type Core } from "./command-path.js";
 type Step = (event: Event, outbox: Outbox) => void;
 
 /** A core that does what the test says, with what its driver does, in order, in `trace`. */
-function fixture(step: Step, isProposing = true) {
+function fixture(step: Step, awaitsSync = true) {
   const trace: string[] = [];
   const tasks: (() => void)[] = [];
   const core: Core = {
@@ -22,7 +22,7 @@ function fixture(step: Step, isProposing = true) {
     way: 0,
     ballot: 0,
     isLeading: false,
-    isProposing,
+    awaitsSync,
     isHolding: false,
     declinesVotes: false,
     positions: () => [],

@@ -33,7 +33,7 @@ export interface Core {
   readonly way: ReplicaId;
   readonly ballot: Ballot;
   readonly isLeading: boolean;
-  readonly isProposing: boolean;
+  readonly awaitsSync: boolean;
   readonly chosenUpTo: Slot;
   readonly heardUpTo: Slot;
   readonly promised: Ballot;
@@ -209,8 +209,8 @@ export class CommandPath implements Timed {
     });
     if (this.#isStopped) return;
     this.#inbox.push({ kind: "synced", turn: proof.turn });
-    // A follower needs to know only when it answers the next message. That saves every second turn.
-    if (this.#ports.core.isProposing) this.wake();
+    // A follower usually needs to know only when it answers the next message. That saves every second turn.
+    if (this.#ports.core.awaitsSync) this.wake();
   }
 
   #chosen(entries: readonly ChosenEntry[]): void {

@@ -5,6 +5,7 @@ import { type ReplicaId, replicaOf } from "../../terms/ballot.js";
 import { EXPIRED } from "../../terms/lease-terms.js";
 import type { HeartbeatAckMessage, HeartbeatMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
+import { lastKnowableSlot } from "../early-learning/hooks.js";
 import { answerRead, hasRecovered } from "../reads/steps.js";
 
 /**
@@ -66,7 +67,7 @@ export function onSlept(p: PaxosState): void {
   p.lease.sleptAfter = p.heartbeats.round;
 }
 
-/** Whether this replica leads, and no replica can know of a chosen slot above the leader's `chosenUpTo` (R2). */
+/** Whether this replica leads, and no other replica can have got a value chosen since it began to (R2). */
 export function holdsLease(p: PaxosState, now: number): boolean {
   return p.isLeading && p.lease.isHeld(now, p.membership, p.self) && hasRecovered(p);
 }
@@ -77,5 +78,5 @@ export function holdsLease(p: PaxosState, now: number): boolean {
  */
 export function answerReads(p: PaxosState, now: number, out: Outbox): void {
   if (p.reads.waiting.length === 0 || !holdsLease(p, now)) return;
-  for (const read of p.reads.takeForLease()) answerRead(p, read, p.learner.chosenUpTo, out);
+  for (const read of p.reads.takeForLease()) answerRead(p, read, lastKnowableSlot(p), out);
 }

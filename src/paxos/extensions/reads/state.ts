@@ -28,13 +28,19 @@ export function needsRound(id: number): boolean {
   return id >= NEEDS_QUORUM;
 }
 
-/** The requests that a heartbeat round will confirm; `slot` was `chosenUpTo` when the round started. */
+/** The requests that a heartbeat round will confirm; `slot` was the last knowable one when it started (R9). */
 export interface ReadRound {
   readonly round: number;
   readonly slot: Slot;
   /** Votes on the slot after `slot`, so its phase-2 quorums confirm the round. */
   readonly membership: Membership;
   readonly requests: readonly ReadRequest[];
+}
+
+/** A request that is confirmed, but whose slot the leader does not know to be chosen yet (R9). */
+interface HeldRequest {
+  readonly request: ReadRequest;
+  readonly slot: Slot;
 }
 
 /** One request to the leader, for several reads of this replica's clients. */
@@ -73,6 +79,8 @@ export class ReadIndexes {
   waiting: ReadRequest[] = [];
   /** At the leader: rounds in progress, oldest first. */
   rounds: ReadRound[] = [];
+  /** At the leader: requests that wait for their slots. */
+  held: HeldRequest[] = [];
   /**
    * Whether requests carry this replica's promise. They do once no replica has a release that would misread it (R8).
    */
@@ -156,15 +164,27 @@ export class ReadIndexes {
   }
 
   /** At the leader: the heartbeat round `round` starts now and will confirm all waiting requests. */
-  ride(round: number, chosenUpTo: Slot, membership: Membership): void {
-    this.rounds.push({ round, slot: chosenUpTo, membership, requests: this.waiting });
+  ride(round: number, slot: Slot, membership: Membership): void {
+    this.rounds.push({ round, slot, membership, requests: this.waiting });
     this.waiting = [];
+  }
+
+  hold(request: ReadRequest, slot: Slot): void {
+    if (this.held.length < MAX_WAITING_REQUESTS) this.held.push({ request, slot });
+  }
+
+  /** At the leader: removes and returns the held requests whose slots are chosen. */
+  takeHeld(chosenUpTo: Slot): HeldRequest[] {
+    const { held } = this;
+    this.held = held.filter(({ slot }) => slot > chosenUpTo);
+    return held.filter(({ slot }) => slot <= chosenUpTo);
   }
 
   /** This replica no longer leads, so requests waiting here are dropped. The replicas that sent them ask again. */
   stop(): void {
     this.waiting = [];
     this.rounds = [];
+    this.held = [];
     this.retry(Number.POSITIVE_INFINITY);
   }
 
@@ -175,6 +195,7 @@ export class ReadIndexes {
     copy.attempts = [...this.attempts];
     copy.waiting = [...this.waiting];
     copy.rounds = [...this.rounds];
+    copy.held = [...this.held];
     return copy;
   }
 }

@@ -5,6 +5,7 @@ import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import { makesPhase2Quorum } from "../../terms/membership.js";
 import type { ReadIndexMessage, ReadIndexReplyMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
+import { lastKnowableSlot } from "../early-learning/hooks.js";
 import { firstHop, nextHop } from "../forwarding/hooks.js";
 import { sendReadRound } from "../heartbeats/hooks.js";
 import { needsRound, OWN_READ, type ReadRequest } from "./state.js";
@@ -36,7 +37,7 @@ export function request(p: PaxosState, now: number, out: Outbox): void {
 export function onReadIndex(p: PaxosState, from: ReplicaId, m: ReadIndexMessage, out: Outbox): void {
   if (p.isLeading) {
     const read = { via: from, origin: m.origin, id: m.id };
-    if (isConfirmedByOrigin(p, m)) answerRead(p, read, p.learner.chosenUpTo, out);
+    if (isConfirmedByOrigin(p, m)) answerRead(p, read, lastKnowableSlot(p), out);
     else p.reads.enqueue(read);
     return;
   }
@@ -70,10 +71,10 @@ export function hasRecovered(p: PaxosState): boolean {
 
 /** Starts a heartbeat round for the waiting reads. The rounds in progress began too early to confirm them (R1). */
 export function startRound(p: PaxosState, now: number, out: Outbox): void {
-  const { reads, learner } = p;
+  const { reads } = p;
   if (!p.isLeading || reads.waiting.length === 0 || !mayStartRound(p, now)) return;
   if (!hasRecovered(p)) return;
-  const slot = learner.chosenUpTo;
+  const slot = lastKnowableSlot(p);
   sendReadRound(p, now, out);
   reads.ride(p.heartbeats.round, slot, p.membership);
   // The leader may be a quorum by itself.
@@ -97,7 +98,13 @@ export function confirmReads(p: PaxosState, out: Outbox): void {
 }
 
 /** At the leader: tells the origin of a request that its reads may be answered from the state after `slot`. */
-export function answerRead(p: PaxosState, { via, origin, id }: ReadRequest, slot: Slot, out: Outbox): void {
+export function answerRead(p: PaxosState, request: ReadRequest, slot: Slot, out: Outbox): void {
+  const { via, origin, id } = request;
+  // The slot may never be chosen at this ballot, and then the reader could wait for it for ever (R9).
+  if (slot > p.learner.chosenUpTo) {
+    p.reads.hold(request, slot);
+    return;
+  }
   if (origin === p.self) {
     finishReads(p, id, slot, out);
     return;
@@ -105,6 +112,12 @@ export function answerRead(p: PaxosState, { via, origin, id }: ReadRequest, slot
   const { ballot } = p.proposer;
   const { chosenUpTo } = p.learner;
   out.send([via], { kind: "readIndexReply", origin, id, slot, ballot, chosenUpTo });
+}
+
+/** At the end of every turn: answers the confirmed requests whose slots have been chosen meanwhile (R9). */
+export function answerHeld(p: PaxosState, out: Outbox): void {
+  if (p.reads.held.length === 0) return;
+  for (const { request, slot } of p.reads.takeHeld(p.learner.chosenUpTo)) answerRead(p, request, slot, out);
 }
 
 export function onReadIndexReply(

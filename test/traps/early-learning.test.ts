@@ -1,0 +1,110 @@
+// Traps of L7 and R9, by which a follower learns the outcome of its command before the leader does.
+import assert from "node:assert/strict";
+import { test } from "node:test";
+import { ELECTION_MS as T } from "../../src/paxos/teaching/host.js";
+import { majorityOf } from "../../src/paxos/terms/membership.js";
+import { Cluster } from "../core/cluster.js";
+import type { ClusterOptions } from "../core/world.js";
+
+function led(options: Partial<ClusterOptions> = {}): Cluster {
+  const cluster = new Cluster({ replicas: 3, ...options });
+  cluster.elect(1);
+  cluster.propose(1, "x");
+  cluster.run(T);
+  cluster.settle();
+  return cluster;
+}
+
+/** Replica 2 forwards a command, and the leader's disk saves its vote. Returns whether that vote is sent to 2. */
+function forward(cluster: Cluster, text: string): boolean {
+  cluster.flying = [];
+  cluster.propose(2, text);
+  cluster.pass(2, 1, "forward");
+  assert.deepEqual(cluster.find(1, 2, "accepted"), []);
+  cluster.sync(1);
+  return cluster.find(1, 2, "accepted").length > 0;
+}
+
+/** Only replica 2 knows that "y" is chosen. Returns its vote, which has not reached the leader. */
+function learnEarly(cluster: Cluster) {
+  assert.ok(forward(cluster, "y"));
+  cluster.pass(1, 2, "accept");
+  cluster.pass(1, 2, "accepted");
+  assert.ok(!cluster.hasExecuted(2, "y"));
+  cluster.sync(2);
+  assert.deepEqual([cluster.hasExecuted(1, "y"), cluster.hasExecuted(2, "y")], [false, true]);
+  const [vote] = cluster.hold(2, 1, "accepted");
+  cluster.flying = [];
+  return vote!;
+}
+
+test("L7: a follower executes its command after one round trip, once both votes are on disk", () => {
+  learnEarly(led());
+});
+
+test("L7 late accept: a vote that is cast after the leader's has arrived does not count before its sync", () => {
+  const cluster = led();
+  forward(cluster, "y");
+  cluster.pass(1, 2, "accept");
+  cluster.propose(2, "z");
+  cluster.pass(2, 1, "forward");
+  cluster.sync(1);
+  const { lastTurn } = cluster.replica(2);
+  cluster.pass(1, 2, "accepted");
+  cluster.pass(1, 2, "accept");
+  cluster.sync(2, lastTurn);
+  assert.deepEqual([cluster.hasExecuted(2, "y"), cluster.hasExecuted(2, "z")], [true, false]);
+});
+
+test("L7: the leader sends no vote among five voters, to a learner, or while it asks for leases", () => {
+  assert.equal(forward(led({ replicas: 5 }), "y"), false);
+  const withLease = led();
+  withLease.replica(1).leaseTerms = { ms: 400, drift: 0.1 };
+  assert.equal(forward(withLease, "y"), false);
+  const withLearner = led({ alpha: 2 });
+  withLearner.changeMembers(1, majorityOf([1, 3]));
+  withLearner.run(2 * T);
+  withLearner.settle();
+  assert.equal(forward(withLearner, "y"), false);
+});
+
+test("R9 voters: the leader sends no vote unless it knows the voters of the slot after it", () => {
+  assert.equal(forward(led({ alpha: 1 }), "y"), false);
+  assert.equal(forward(led({ alpha: 2 }), "y"), true);
+});
+
+test("R9 held: a read is answered only once the leader has caught up with the follower", () => {
+  const cluster = led();
+  const vote = learnEarly(cluster);
+  cluster.read(3);
+  cluster.pass(3, 1, "readIndex");
+  assert.deepEqual(cluster.find(1, 3, "readIndexReply"), []);
+  cluster.deliver(vote, true);
+  const [reply] = cluster.find(1, 3, "readIndexReply");
+  assert.equal(reply?.message.kind === "readIndexReply" && reply.message.slot, cluster.core(2).chosenUpTo);
+});
+
+test("R9: a read that was held is answered by the next leader", () => {
+  const cluster = led();
+  learnEarly(cluster);
+  cluster.read(3);
+  cluster.pass(3, 1, "readIndex");
+  cluster.crash(1);
+  assert.ok(cluster.run(10 * T, () => cluster.core(3).state.reads.open.size === 0));
+});
+
+test("R9 lease: a lease that is switched on while a vote is out does not answer before that slot is chosen", () => {
+  const cluster = led();
+  learnEarly(cluster);
+  cluster.replica(1).leaseTerms = { ms: 400, drift: 0.1 };
+  for (let round = 0; round < 3; round += 1) {
+    cluster.now += T / 10;
+    cluster.step(1, { kind: "tick" });
+    cluster.pass(1, 3, "heartbeat");
+    cluster.sync(3);
+    cluster.pass(3, 1, "heartbeatAck");
+  }
+  assert.ok(cluster.core(1).holdsLease(cluster.now));
+  cluster.read(1);
+  assert.equal(cluster.core(1).state.reads.open.size, 1);
+});
