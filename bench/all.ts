@@ -9,6 +9,7 @@ const FORMS: readonly string[] = [
   "kubernetes --seconds 10",
   `store --folder ${RESULTS_FOLDER} --etcd --seconds 2 --rounds 1`,
   "leader-lease --rounds 3",
+  "follower-writes --rounds 3",
   "watches --etcd",
   "leases --leases 20000 --etcd",
   "auth",

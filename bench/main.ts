@@ -14,6 +14,7 @@ import { benchAll } from "./all.js";
 import { benchAuth } from "./auth.js";
 import { benchChart } from "./chart/chart.js";
 import { benchEmbedded } from "./embedded/embedded.js";
+import { benchFollowerWrites } from "./follower-writes.js";
 import { benchKubernetes } from "./kubernetes/kubernetes.js";
 import { benchLeaderLease } from "./leader-lease.js";
 import { benchLeases } from "./leases.js";
@@ -63,6 +64,12 @@ npm run bench -- leases [options]
 npm run bench -- leader-lease [options]
   linearizable reads of one client with and without a leader lease, and on etcd;
   also with 10 ms between members, at the leader and at a follower
+  --rounds N      default 5
+  --seconds N     length of each measurement; default 2
+
+npm run bench -- follower-writes [options]
+  puts of one client at a follower, beside etcd; also with 10 ms between members,
+  at the leader and at a follower
   --rounds N      default 5
   --seconds N     length of each measurement; default 2
 
@@ -153,6 +160,7 @@ if (args[0] === "chart") process.exit(benchChart(args.slice(1)));
 if (args[0] === "store") process.exit(await benchStore(args.slice(1)));
 if (args[0] === "watches") process.exit(await benchWatches(args.slice(1)));
 if (args[0] === "leases") process.exit(await benchLeases(args.slice(1)));
+if (args[0] === "follower-writes") process.exit(await benchFollowerWrites(args.slice(1)));
 if (args[0] === "leader-lease") process.exit(await benchLeaderLease(args.slice(1)));
 if (args[0] === "accounts") process.exit(await benchAccounts(args.slice(1)));
 if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
