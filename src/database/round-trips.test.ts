@@ -40,22 +40,22 @@ test("a read takes one round trip on any replica, also after a restart", () =>
     assert.equal(await tripsOf(() => replica.catchUp()), 1);
   }));
 
-test("a statement takes one round trip at the leader, two at a follower, and one more to fetch the lock", () =>
+test("a statement takes one round trip on any replica, and one more to fetch the lock", () =>
   onCluster(async (follower, leader, cluster) => {
     const tripsOf = await spread(cluster, leader);
     const trips: number[] = [];
     for (const { client } of [leader, follower, follower, follower])
       trips.push(await tripsOf(() => client.execute(INSERT)));
     // The follower gives the lock back once, because the leader has just written.
-    assert.deepEqual(trips, [1, 3, 3, 2]);
+    assert.deepEqual(trips, [1, 2, 2, 1]);
   }));
 
-test("a follower takes four if another follower has the lock", () =>
+test("a follower takes three if another follower has the lock", () =>
   onCluster(async (follower, leader, cluster, replicaOf) => {
     const tripsOf = await spread(cluster, leader);
     const other = replicaOf(cluster.ids.find((id) => id !== follower.id && id !== leader.id)!);
     for (let i = 0; i < 3; i += 1) await other.client.execute(INSERT);
-    assert.equal(await tripsOf(() => follower.client.execute(INSERT)), 4);
+    assert.equal(await tripsOf(() => follower.client.execute(INSERT)), 3);
   }));
 
 test("ten transactions take no more round trips than one, and little more from two replicas", () =>
@@ -64,9 +64,9 @@ test("ten transactions take no more round trips than one, and little more from t
     const atOnce = (...replicas: SqlReplica[]) => tripsOf(() => Promise.all(replicas.map(transact)));
     assert.equal(await atOnce(leader), 2);
     assert.equal(await atOnce(...Array(10).fill(leader)), 2);
-    assert.equal(await atOnce(leader, ...Array(9).fill(follower)), 3.5);
+    assert.equal(await atOnce(leader, ...Array(9).fill(follower)), 2.5);
     await cluster.sleep(2000);
-    assert.equal(await atOnce(...Array(10).fill(follower)), 3);
+    assert.equal(await atOnce(...Array(10).fill(follower)), 2);
   }));
 
 test("with maxAgeMs, only the program's own reads take no round trip, even after a silence", () =>

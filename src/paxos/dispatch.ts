@@ -109,6 +109,9 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
     case "abandonRead":
       p.reads.abandon(event.id);
       return;
+    case "awaited":
+      earlyLearning.onAwaited(p, event.by);
+      return;
     case "announce":
       heartbeats.announceTo(p, event.to, now, out);
       return;

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { ELECTION_MS as T } from "../../src/paxos/teaching/host.js";
+import { LAST_SLOT } from "../../src/paxos/terms/ballot.js";
 import { majorityOf } from "../../src/paxos/terms/membership.js";
 import { Cluster } from "../core/cluster.js";
 import type { ClusterOptions } from "../core/world.js";
@@ -71,6 +72,50 @@ test("L7: the leader sends no vote among five voters, to a learner, or while it 
 test("R9 voters: the leader sends no vote unless it knows the voters of the slot after it", () => {
   assert.equal(forward(led({ alpha: 1 }), "y"), false);
   assert.equal(forward(led({ alpha: 2 }), "y"), true);
+});
+
+test("R9 pending: the leader sends no vote while a change of the voters is pending", () => {
+  const cluster = led({ learners: 1, alpha: 4 });
+  const { state } = cluster.core(1);
+  cluster.changeMembers(1, majorityOf([1, 2, 4]));
+  cluster.sync(1);
+  cluster.pass(1, 2, "accept");
+  cluster.sync(2);
+  cluster.pass(2, 1, "accepted");
+  // The change is chosen, and no-ops fill the slots of the old voters. Only the first of them is chosen too.
+  cluster.sync(1);
+  cluster.pass(1, 2, "accept");
+  cluster.sync(2);
+  const upTo = state.learner.chosenUpTo + 1;
+  const message = { kind: "accepted", ballot: state.proposer.ballot, upTo, slots: [] } as const;
+  cluster.step(1, { kind: "message", from: 2, message });
+  assert.ok(state.learner.chosenUpTo === upTo && state.memberships.isPending(upTo));
+  assert.equal(forward(cluster, "y"), false);
+});
+
+test("R9 covered: the leader sends no vote while the promises say nothing about the slot after it", () => {
+  const sendsVote = (coveredSlots: number): boolean => {
+    const cluster = led();
+    const { proposer, learner } = cluster.core(1).state;
+    // As after a change of the voters, when only the first and the last part of a long promise have arrived.
+    const gap = learner.chosenUpTo + coveredSlots + 1;
+    for (const { spoken } of proposer.phaseOne.reports.slice(1))
+      spoken.splice(0, 1, { from: 1, to: gap - 1 }, { from: gap + 1, to: LAST_SLOT });
+    return forward(cluster, "y");
+  };
+  assert.deepEqual([sendsVote(1), sendsVote(2)], [false, true]);
+});
+
+test("L7: a follower also learns early what the leader's own program proposes for it, once", () => {
+  const cluster = led();
+  const sendsVote = (text: string): boolean => {
+    cluster.flying = [];
+    cluster.propose(1, text);
+    cluster.sync(1);
+    return cluster.find(1, 2, "accepted").length > 0;
+  };
+  cluster.step(1, { kind: "awaited", by: 2 });
+  assert.deepEqual([sendsVote("y"), sendsVote("z")], [true, false]);
 });
 
 test("R9 held: a read is answered only once the leader has caught up with the follower", () => {

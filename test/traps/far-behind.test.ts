@@ -81,6 +81,17 @@ test("P9 reads: at its limit it declines, the leader keeps its ballot and answer
   assert.equal(cluster.core(1).ballot, ballot);
 });
 
+test("R9 far voter: reads also go on if the other follower dies just after it has forwarded a command", () => {
+  const cluster = new WithGap({ maxVotes: 0 });
+  cluster.propose(2, "y");
+  cluster.pass(2, 1, "forward");
+  cluster.crash(2);
+  cluster.run(10 * T);
+  assert.equal(cluster.hasExecuted(1, "y"), false);
+  cluster.read(1);
+  assert.ok(cluster.run(T, () => cluster.core(1).state.reads.open.size === 0));
+});
+
 test("P9: the leader also keeps its ballot if the voter that declines has a slow disk, or the other returns", () => {
   const cluster = new WithGap();
   const { ballot } = cluster.core(1);

@@ -597,6 +597,11 @@ export class Replica<C, R, Q, A> {
     return this.#running?.checkState() ?? null;
   }
 
+  /** A caller at that member waits for what the leader proposes next, so the member is to learn it early (L7). */
+  noteAwaited(by: number): void {
+    this.#running?.noteAwaited(by);
+  }
+
   /** A leader tells a member at once what is chosen, because a caller there waits for it. */
   announceChosen(to: number): void {
     this.#running?.announceChosen(to);

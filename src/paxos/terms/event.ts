@@ -22,6 +22,8 @@ export type Event =
   /** A client of this replica wants a linearizable read; answered by a `readReady` notice. */
   | { readonly kind: "read"; readonly id: number }
   | { readonly kind: "abandonRead"; readonly id: number }
+  /** A client of another replica waits for the commands that this one proposes next (L7). */
+  | { readonly kind: "awaited"; readonly by: ReplicaId }
   /** Another replica waits for a value that this one has proposed, so the watermark is not to wait for an `accept`. */
   | { readonly kind: "announce"; readonly to: ReplicaId }
   /** The handshake with `peer` is complete. */

@@ -753,6 +753,10 @@ export class Running<C, R, Q, A> implements Phase<C> {
     };
   }
 
+  noteAwaited(by: number): void {
+    this.#path.post({ kind: "awaited", by });
+  }
+
   announceChosen(to: number): void {
     this.#path.post({ kind: "announce", to });
   }

@@ -166,12 +166,14 @@ export class Forwarder {
     const known = this.#heard.get(asker);
     if (number !== 0 && (known?.name !== name || known.next !== number)) return encodeAnswers([]);
     this.#heard.set(asker, { name, next: number + 1 });
-    const answers = await this.#performAll(tasks, (error) => {
+    const performed = this.#performAll(tasks, (error) => {
       // The asker will try it again, and its questions in transit must not overtake that.
       const isRetried = mayPass(error) || error instanceof OutcomeUnknown;
       if (isRetried && this.#heard.get(asker)?.name === name) this.#heard.delete(asker);
     });
-    // The callers wait for their own log.
+    // The callers wait for their own log. Their member learns early if it can, and otherwise from the announcement.
+    if (this.#isOnlyShard) this.#replica.noteAwaited(asker);
+    const answers = await performed;
     if (this.#isOnlyShard) this.#replica.announceChosen(asker);
     return encodeAnswers(answers);
   }

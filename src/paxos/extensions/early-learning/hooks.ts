@@ -4,37 +4,54 @@ import type { PaxosState } from "../../state.js";
 import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import { isPhase2Quorum } from "../../terms/membership.js";
 import type { Outbox } from "../../terms/outbox.js";
+import { isCatchingUp } from "../flow-control/hooks.js";
 
 /** The leader has made `proposals` in this turn. It sends its votes to the followers that have their callers (L7). */
 export function sendOwnVotes(p: PaxosState, proposals: readonly Proposal[], out: Outbox): void {
-  // Reads would have to wait for these slots, and a lease is there to make reads quick.
-  if (!p.earlyLearning.isOn || p.lease.terms !== null) return;
-  const to: ReplicaId[] = [];
-  for (const { callers } of proposals) {
-    for (const { via, origin } of callers)
-      if (via === origin && canLearn(p, via) && !to.includes(via)) to.push(via);
-  }
-  if (to.length === 0) return;
+  const to = takeWaitingReplicas(p, proposals).filter((follower) => canLearn(p, follower));
+  if (to.length === 0 || !p.earlyLearning.isOn || wouldDelayReads(p)) return;
   const { ballot } = p.proposer;
   const upTo = p.contiguousAt(ballot);
-  if (!haveCurrentVoters(p, upTo + 1)) return;
+  if (!canRuleOutOtherBallots(p, upTo + 1)) return;
   p.earlyLearning.sentUpTo = upTo;
   // The follower will count these votes, so they must survive a crash before they are sent (S13).
   out.sendAfterSync(to, { kind: "accepted", ballot, upTo, slots: [] });
 }
 
+/** The replicas whose clients wait for `proposals`. A relayed command has no direct way back, and does not count. */
+function takeWaitingReplicas({ earlyLearning }: PaxosState, proposals: readonly Proposal[]): ReplicaId[] {
+  const waiting = [...earlyLearning.awaitedBy];
+  earlyLearning.awaitedBy = [];
+  for (const { callers } of proposals) {
+    for (const { via, origin } of callers) if (via === origin && !waiting.includes(via)) waiting.push(via);
+  }
+  return waiting;
+}
+
 /** Whether `follower` gets the new proposals now, and makes a quorum with the leader. */
 function canLearn(p: PaxosState, follower: ReplicaId): boolean {
-  const progress = p.flows.others.get(follower);
-  return progress !== undefined && !progress.isBehind && !progress.isFarBehind && isQuorumWith(p, follower);
+  const getsProposals = p.election.linked.has(follower) && p.flows.others.get(follower)?.isBehind === false;
+  return getsProposals && isQuorumWith(p, follower);
 }
 
 /**
- * Whether all open slots up to `slot` are known to have the same voters. A read is confirmed by the current voters, and
- * must rule out a higher ballot in the slot after the last one that was sent (R9).
+ * Reads wait until the slots of the sent votes are chosen (R9). That would defeat a lease, which is there to make reads
+ * quick. And if the follower died, reads could have to wait until a voter that is far behind has caught up (P9).
  */
-function haveCurrentVoters({ memberships, learner }: PaxosState, slot: Slot): boolean {
-  return !memberships.isPending(learner.chosenUpTo) && memberships.mayPropose(slot, learner.chosenUpTo);
+function wouldDelayReads(p: PaxosState): boolean {
+  return p.lease.terms !== null || p.others.some((voter) => isCatchingUp(p, voter));
+}
+
+/**
+ * A read must rule out that another ballot has got a value chosen in the slot after the last one that was sent (R9).
+ * The current voters confirm the read, so they must be the voters of `slot`: that rules out a higher ballot. The
+ * promises must cover `slot`: that rules out a lower one.
+ */
+function canRuleOutOtherBallots(p: PaxosState, slot: Slot): boolean {
+  const { memberships, learner, proposer } = p;
+  if (memberships.isPending(learner.chosenUpTo)) return false;
+  if (!memberships.mayPropose(slot, learner.chosenUpTo)) return false;
+  return proposer.phaseOne.isCovered(slot, p.membership);
 }
 
 /** Whether this replica and `other` are both voters of the next slot, and a phase-2 quorum there. */

@@ -7,7 +7,7 @@
 //
 // The leader is then no longer the first to know. So it answers no read until it has caught up with the votes that it
 // has sent (R9).
-import type { Ballot, Slot } from "../../terms/ballot.js";
+import type { Ballot, ReplicaId, Slot } from "../../terms/ballot.js";
 
 /** In every slot up to `upTo`, both the leader of `ballot` and this replica have voted at it, or know the value. */
 export interface JointVotes {
@@ -22,6 +22,8 @@ export class EarlyLearning {
   isOn = false;
   /** At the leader: a follower may know the slots up to here before the leader does. It is 0 at a new ballot. */
   sentUpTo: Slot = 0;
+  /** At the leader: the replicas that wait for its next proposals, although they have forwarded no command. */
+  awaitedBy: readonly ReplicaId[] = [];
   /** At a follower: the last turn in which it has voted; 0 once that is synced. */
   unsyncedTurn = 0;
   /** At a follower: the quorums that only wait for its own disk, oldest first. */

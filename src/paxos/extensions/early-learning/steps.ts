@@ -1,11 +1,17 @@
 // A follower counts the leader's vote and its own (L7).
 import type { PaxosState } from "../../state.js";
 import { advance, markChosen } from "../../steps/learn.js";
-import { replicaOf } from "../../terms/ballot.js";
+import { type ReplicaId, replicaOf } from "../../terms/ballot.js";
 import type { AcceptedMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
 import { isQuorumWith } from "./hooks.js";
 import type { JointVotes } from "./state.js";
+
+/** A client of `follower` waits for a command that the leader's own program is about to propose. */
+export function onAwaited({ earlyLearning }: PaxosState, follower: ReplicaId): void {
+  const { awaitedBy } = earlyLearning;
+  if (!awaitedBy.includes(follower)) earlyLearning.awaitedBy = [...awaitedBy, follower];
+}
 
 /** The leader of `m.ballot` has sent its own votes. */
 export function onLeaderVotes(p: PaxosState, { ballot, upTo }: AcceptedMessage, out: Outbox): void {

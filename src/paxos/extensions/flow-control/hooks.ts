@@ -72,6 +72,15 @@ export function noteHeartbeatAck(p: PaxosState, from: ReplicaId, m: HeartbeatAck
   }
 }
 
+/** At the leader: whether `voter` is far behind, or has no room for more votes until it has caught up (P9). */
+export function isCatchingUp(p: PaxosState, voter: ReplicaId): boolean {
+  return p.flows.others.get(voter)?.isFarBehind === true || declines(p, voter);
+}
+
+export function declines(p: PaxosState, voter: ReplicaId): boolean {
+  return p.health.reports.get(voter)?.ailment === "tooManyVotes";
+}
+
 /** The longest answer to a replica that catches up. If its votes are needed, commits and reads wait behind that. */
 export function maxAnswerBytes(p: PaxosState, to: ReplicaId): number {
   const progress = p.isLeading && p.flows.needsAllVoters ? p.flows.others.get(to) : undefined;

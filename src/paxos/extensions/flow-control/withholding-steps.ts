@@ -7,6 +7,7 @@ import type { Ailment } from "../../terms/health.js";
 import { isPhase2Quorum, type Membership } from "../../terms/membership.js";
 import { ailmentOf } from "../health/hooks.js";
 import { isWitness } from "../witness/hooks.js";
+import { declines, isCatchingUp } from "./hooks.js";
 
 /** In units of T: how long a voter may take to answer before those without values take its place. */
 const VOTER_TIMEOUT = 0.5;
@@ -34,11 +35,7 @@ export function isWithheld(p: PaxosState, peer: ReplicaId): boolean {
 
 /** Whether `voter` gets values only while it is needed. */
 function isOnDemand(p: PaxosState, voter: ReplicaId): boolean {
-  return isWitness(p, voter) || p.flows.others.get(voter)?.isFarBehind === true || declines(p, voter);
-}
-
-function declines(p: PaxosState, voter: ReplicaId): boolean {
-  return p.health.reports.get(voter)?.ailment === "tooManyVotes";
+  return isWitness(p, voter) || isCatchingUp(p, voter);
 }
 
 function waitsForCatchUp(p: PaxosState, now: number): boolean {
