@@ -53,7 +53,7 @@ test("L7 late accept: a vote that is cast after the leader's has arrived does no
   const { lastTurn } = cluster.replica(2);
   cluster.pass(1, 2, "accepted");
   cluster.pass(1, 2, "accept");
-  cluster.sync(2, lastTurn);
+  assert.doesNotThrow(() => cluster.sync(2, lastTurn));
   assert.deepEqual([cluster.hasExecuted(2, "y"), cluster.hasExecuted(2, "z")], [true, false]);
 });
 

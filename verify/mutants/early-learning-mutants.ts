@@ -13,7 +13,7 @@ export const EARLY_LEARNING_MUTANTS: readonly Mutant[] = [
     file: STEPS,
     find: "votes.turn === 0",
     replace: "true",
-    caughtBy: { search: "cluster", check: "learnsOnlyChosen" },
+    caughtBy: { search: "cluster", check: "watermarksTrue" },
   },
   {
     name: "L7 leader sync",
@@ -29,7 +29,7 @@ export const EARLY_LEARNING_MUTANTS: readonly Mutant[] = [
     file: HOOKS,
     find: "isPhase2Quorum(membership, [self, other])",
     replace: "true",
-    caughtBy: { search: "cluster", check: "learnsOnlyChosen" },
+    caughtBy: { search: "cluster", check: "watermarksTrue" },
   },
   {
     name: "L7 late accept",

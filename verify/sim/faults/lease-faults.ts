@@ -53,9 +53,38 @@ export const QUORUM_CHANGE: Fault = atLeader("change of the quorums", ({ world, 
   request(world, "the quorums change", replica!.changeQuorums(sizes));
 });
 
+/**
+ * The lease is switched off, and on again while a follower knows slots that the leader does not (R9). The other
+ * replicas miss those slots, and so can grant the lease without getting them chosen.
+ */
+function switchOnBehindFollower(scene: Scene, leader: Host, others: readonly Host[]): void {
+  const { world, random } = scene;
+  if (others.length === 0) return;
+  const follower = others[random.below(others.length)]!;
+  const back = world.network.wire(follower.id, leader.id);
+  const forth = others.filter((host) => host !== follower).map(({ id }) => world.network.wire(leader.id, id));
+  const cutOnceOn = (looks: number): void => {
+    if (looks > 0 && leader.core?.paxos.state.lease.terms === null) {
+      scene.later(1, () => cutOnceOn(looks - 1));
+      return;
+    }
+    back.delay = GOOD_WIRE.delay;
+    for (const wire of forth) wire.loss = GOOD_WIRE.loss;
+    separate(scene, [leader], [follower]);
+  };
+  request(world, "the leader lease changes", leader.replica!.changeLeaderLease({ ms: 0 }));
+  scene.later(HEARTBEAT_MS, () => {
+    back.delay = 20 + random.below(40);
+    for (const wire of forth) wire.loss = 1;
+    changeLease(world, random, false);
+    cutOnceOn(4 * HEARTBEAT_MS);
+  });
+}
+
 export const LEASE_FAULTS: readonly Fault[] = [
   QUORUM_CHANGE,
   { name: "change of the leader lease", begin: ({ world, random }) => changeLease(world, random, true) },
+  atLeader("leader lease switched on behind a follower", switchOnBehindFollower),
   atLeader("leader cut off alone", (scene, leader, others) => separate(scene, [leader], others)),
   atLeader("leader cut off with some", (scene, leader, others) => {
     const far = others.filter(() => scene.random.next() < 0.55);

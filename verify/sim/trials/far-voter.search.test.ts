@@ -15,9 +15,10 @@ const NAMES: Record<FarCase, string> = {
   "a swap of the servers": "P9",
 };
 
+// Of these seeds, only the last keeps the voter behind for long enough to need the alarm.
 for (const farCase of FAR_CASES) {
   test(`${NAMES[farCase]}: a far voter outlasts ${farCase}`, async () => {
-    for (const seed of [1, 2, 3, 4]) {
+    for (const seed of [1, 2, 3, 4, 5]) {
       const { violation } = await farVoter({ seed, drain }, farCase);
       assert.equal(violation?.message, undefined, `seed ${seed}: ${violation?.message}`);
     }
