@@ -15,5 +15,6 @@ test("L7 objects: a follower can answer a call before the leader knows that it i
     await follower.objects.cart.get("a").commands.add("tea");
     if (follower.status().chosenUpTo > world.node(leader).status().chosenUpTo) earlyAnswers += 1;
   }
-  assert.ok(earlyAnswers > 0);
+  // Now and then the third replica is quicker, and gives the leader its quorum first.
+  assert.ok(earlyAnswers >= 15, `${earlyAnswers} of 20`);
 });

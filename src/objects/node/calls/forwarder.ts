@@ -172,7 +172,7 @@ export class Forwarder {
       if (isRetried && this.#heard.get(asker)?.name === name) this.#heard.delete(asker);
     });
     // The callers wait for their own log. Their member learns early if it can, and otherwise from the announcement.
-    if (this.#isOnlyShard) this.#replica.noteAwaited(asker);
+    if (this.#isOnlyShard && tasks.some(({ kind }) => kind === "call")) this.#replica.noteAwaited(asker);
     const answers = await performed;
     if (this.#isOnlyShard) this.#replica.announceChosen(asker);
     return encodeAnswers(answers);

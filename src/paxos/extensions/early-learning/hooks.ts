@@ -73,4 +73,5 @@ export function lastKnowableSlot({ earlyLearning, learner }: PaxosState): Slot {
 /** The next leader finds the slots that a follower has learned in phase 1, like all chosen ones. */
 export function stopLeading({ earlyLearning }: PaxosState): void {
   earlyLearning.sentUpTo = 0;
+  earlyLearning.awaitedBy = [];
 }

@@ -7,10 +7,13 @@ import type { Outbox } from "../../terms/outbox.js";
 import { isQuorumWith } from "./hooks.js";
 import type { JointVotes } from "./state.js";
 
-/** A client of `follower` waits for a command that the leader's own program is about to propose. */
-export function onAwaited({ earlyLearning }: PaxosState, follower: ReplicaId): void {
+/**
+ * A client of `follower` waits for a command that the leader's own program is about to propose. If other commands are
+ * proposed first, the follower gets the vote for those, and learns its own outcome in the usual way.
+ */
+export function onAwaited({ earlyLearning, isLeading }: PaxosState, follower: ReplicaId): void {
   const { awaitedBy } = earlyLearning;
-  if (!awaitedBy.includes(follower)) earlyLearning.awaitedBy = [...awaitedBy, follower];
+  if (isLeading && !awaitedBy.includes(follower)) earlyLearning.awaitedBy = [...awaitedBy, follower];
 }
 
 /** The leader of `m.ballot` has sent its own votes. */
