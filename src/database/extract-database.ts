@@ -10,7 +10,7 @@ import { ChunkReader } from "./blocks/files/chunk-reader.js";
 export async function extractDatabase(backup: string, path: string): Promise<void> {
   // A program that only opens a database does not load these.
   const { withBackup } = await import("../library/for-products/storage.js");
-  const { extractDatabase: extractOtherForm } = await import("../sqlite/shared/extract-database.js");
+  const { extractOtherForm } = await import("./extract-other-form.js");
   const { plainFileIn, SNAPSHOT_MARK } = await import("./replica/pages/state/snapshot-format.js");
   return withBackup(backup, (opened) =>
     ChunkReader.over(opened.state(), async (reader) => {

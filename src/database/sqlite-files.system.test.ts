@@ -10,11 +10,13 @@ import { ROOT } from "../../test/support/checkout.js";
 import { freePort } from "../../test/support/free-port.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { extractBackup } from "../cli/snapshot/extract-backup.js";
+import { createReplica } from "../index.js";
 import { TestClient } from "../sql/hrana/client-for-tests.js";
-import { createDatabase } from "../sqlite/index.js";
+import { createDatabase, extractDatabase as extractNatively } from "../sqlite/index.js";
 import {
   anySql,
   column,
+  driver,
   drizzleFolder,
   ORDERS,
   opened,
@@ -125,6 +127,33 @@ test("a backup of createDatabase 0.5.0 has the same tables when it is restored a
   const tables = valuesIn(path, TABLES);
   assert.ok(tables.length > 0);
   assert.deepEqual((await client.rows(TABLES)).flat(), tables);
+});
+
+test("backups of the older forms are extracted as synod/sqlite extracts them", async (t) => {
+  const golden = (name: string) => join(ROOT, `test/golden/format/release-0.5.0/${name}.backup`);
+  const backups = ["shop", "notes", "wallets", "database"].map(golden);
+  for (const folderOf of [prismaFolder, drizzleFolder]) {
+    const machine = anySql(folderOf({ "1_first": ORDERS, "2_second": ROWS }));
+    const members = { 1: `127.0.0.1:${await freePort()}` };
+    const replica = createReplica({ id: 1, members, dataDir: newPath(), machine });
+    t.after(() => replica.close());
+    await replica.ready();
+    backups.push(await backupOf(replica));
+  }
+  const rowCounts = (path: string) =>
+    valuesIn(path, TABLES).map((table) => [table, valuesIn(path, `SELECT count(*) FROM "${table}"`)]);
+  for (const backup of backups) {
+    const ours = newPath();
+    const native = newPath();
+    await extractDatabase(backup, ours);
+    await extractNatively(backup, native, { driver });
+    assert.deepEqual(rowCounts(ours), rowCounts(native), backup);
+    assert.deepEqual(valuesIn(ours, "PRAGMA integrity_check"), ["ok"]);
+    assert.deepEqual(valuesIn(ours, "PRAGMA journal_mode"), ["delete"]);
+  }
+  const path = newPath();
+  await assert.rejects(extractDatabase(golden("cluster"), path), { name: "BadBackup" });
+  assert.ok(!existsSync(path));
 });
 
 for (const [table, folderOf] of [

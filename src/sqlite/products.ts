@@ -8,8 +8,9 @@ import {
   type Product,
   STATE_MACHINE,
 } from "../library/for-products/offline.js";
+import { HELD_TABLES } from "../sql/files/held-tables.js";
 import { databaseMachine } from "./create-database/machine/machine.js";
-import { HELD_TABLES, machineOf } from "./shared/files/held-table.js";
+import { machineOf } from "./shared/files/held-table.js";
 import { Connection } from "./shared/native/connection.js";
 import {
   extractFile,

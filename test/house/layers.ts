@@ -47,10 +47,7 @@ export const LAYOUT: Layout = {
     "src/testing": inSource("objects library playground paxos runtime base"),
     "src/objects": inSource("sqlite/shared library/for-products paxos runtime base"),
     "src/drizzle": inSource("sqlite/named-commands library/for-products base"),
-    // Of the older forms, it imports only what reads their backups.
-    "src/database": inSource(
-      "sqlite/shared/extract-database.ts sqlite/shared/files/held-table.ts sql library/for-products runtime base",
-    ),
+    "src/database": inSource("sql library/for-products runtime base"),
     "src/sqlite": inSource("sql library/for-products runtime base"),
     "src/sql": inSource("library/for-products runtime base"),
     "src/client": inSource("transport runtime base"),

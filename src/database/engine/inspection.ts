@@ -2,10 +2,10 @@
 // "it". Rule: what is written depends only on the file, because each replica imports it by itself.
 
 import { decodeProgress } from "../../library/for-products/machines.js";
+import { HELD_TABLES } from "../../sql/files/held-tables.js";
 import { notingOf, toolTableOf } from "../../sql/migrations/tool-tables.js";
 import { orError, SqlError } from "../../sql/queries/sql-error.js";
 import { quoted } from "../../sql/text/quoted.js";
-import { HELD_TABLES } from "../../sqlite/shared/files/held-table.js";
 import type { ScratchDisk } from "../blocks/files/disk.js";
 import { type ByteFile, ScratchFile } from "../blocks/files/scratch-file.js";
 import { PAGE_SIZES } from "../blocks/sizes.js";
@@ -26,11 +26,7 @@ const HELD_COLUMNS = "format,slot,meta,progress,digest";
 
 /** Closes the file. */
 export function inspect(kind: Inspection, module: WasmModule, file: ByteFile, disk: ScratchDisk): void {
-  const engine = new Engine(module, {
-    wallNow: () => 0,
-    fillRandom: (bytes) => bytes.fill(0),
-    openScratch: () => new ScratchFile(disk, PAGE_SIZES),
-  });
+  const engine = repeatableEngine(module, disk);
   try {
     checkEncoding(file);
     const handle = new Handle(engine, file);
@@ -53,6 +49,31 @@ export function inspect(kind: Inspection, module: WasmModule, file: ByteFile, di
   } finally {
     engine.vfs.closeFiles();
   }
+}
+
+/**
+ * For a file that is extracted from a backup of another SQL form: the table of Drizzle or Prisma replaces that form's
+ * table. Migrations that came from no such tool have no other record, so their table stays. Closes the file.
+ */
+export function handOverToTool(module: WasmModule, file: ByteFile, disk: ScratchDisk): void {
+  const engine = repeatableEngine(module, disk);
+  try {
+    const handle = new Handle(engine, file);
+    handle.turn("doubleQuotes", true);
+    const { sqliteMachine, createDatabase } = HELD_TABLES;
+    if (isHeldTable(handle, createDatabase)) dropTable(handle, createDatabase);
+    else if (isHeldTable(handle, sqliteMachine) && noteMigrations(handle)) dropTable(handle, sqliteMachine);
+  } finally {
+    engine.vfs.closeFiles();
+  }
+}
+
+function repeatableEngine(module: WasmModule, disk: ScratchDisk): Engine {
+  return new Engine(module, {
+    wallNow: () => 0,
+    fillRandom: (bytes) => bytes.fill(0),
+    openScratch: () => new ScratchFile(disk, PAGE_SIZES),
+  });
 }
 
 function checkEncoding(file: ByteFile): void {
@@ -126,28 +147,39 @@ function checkIntegrity(handle: Handle): void {
 /** The table in which the other SQL forms note their slot. */
 function dropHeldTable(handle: Handle): void {
   for (const name of Object.values(HELD_TABLES)) {
-    if (handle.rows("SELECT name FROM pragma_table_info(?)", name).join() !== HELD_COLUMNS) continue;
+    if (!isHeldTable(handle, name)) continue;
     if (name === HELD_TABLES.sqliteMachine) noteMigrations(handle);
-    // SQLite drops no table whose name begins with `sqlite_`.
-    const droppable = `_${name}_dropped`;
-    handle.rows("PRAGMA writable_schema = ON");
-    handle.rows(
-      "UPDATE sqlite_schema SET name = ?1, tbl_name = ?1, sql = replace(sql, ?2, ?1) WHERE name = ?2",
-      droppable,
-      name,
-    );
-    handle.rows("PRAGMA writable_schema = RESET");
-    handle.rows(`DROP TABLE ${droppable}`);
+    dropTable(handle, name);
   }
 }
 
-/** `sqliteMachine` has run the migrations of Drizzle or Prisma itself. Without their table, they would run again. */
-function noteMigrations(handle: Handle): void {
+function isHeldTable(handle: Handle, name: string): boolean {
+  return handle.rows("SELECT name FROM pragma_table_info(?)", name).join() === HELD_COLUMNS;
+}
+
+function dropTable(handle: Handle, name: string): void {
+  // SQLite drops no table whose name begins with `sqlite_`.
+  const droppable = `_${name}_dropped`;
+  handle.rows("PRAGMA writable_schema = ON");
+  handle.rows(
+    "UPDATE sqlite_schema SET name = ?1, tbl_name = ?1, sql = replace(sql, ?2, ?1) WHERE name = ?2",
+    droppable,
+    name,
+  );
+  handle.rows("PRAGMA writable_schema = RESET");
+  handle.rows(`DROP TABLE ${droppable}`);
+}
+
+/**
+ * `sqliteMachine` has run the migrations of Drizzle or Prisma itself. Without their table, they would run again.
+ * Returns whether the migrations came from such a tool.
+ */
+function noteMigrations(handle: Handle): boolean {
   const progress = handle.rows(`SELECT progress FROM ${HELD_TABLES.sqliteMachine} WHERE rowid = 1`)[0]?.[0];
   const migrations =
     progress instanceof Uint8Array ? (decodeProgress(progress).manifest?.migrations ?? []) : [];
   const labels = migrations.flatMap(({ label }) => label ?? []);
-  if (labels.length === 0 || labels.length < migrations.length) return;
+  if (labels.length === 0 || labels.length < migrations.length) return false;
   const { tool } = labels.at(-1)!;
   const { table, definition } = toolTableOf(tool);
   handle.rows(`DROP TABLE IF EXISTS ${table}`);
@@ -158,6 +190,7 @@ function noteMigrations(handle: Handle): void {
     const { sql, values } = notingOf({ ...label, tool }, index + 1, id);
     handle.rows(sql, ...values);
   }
+  return true;
 }
 
 function damaged(detail: string): Error {

@@ -1,18 +1,12 @@
 // Turns a backup into an ordinary SQLite file, on which Drizzle's or Prisma's migrator can go on.
 import { checkKnown } from "../../base/known-options.js";
-import { BadBackup } from "../../library/for-products/errors.js";
-import { SQLITE_MAGIC as MAGIC } from "../../library/for-products/files.js";
 import { decodeProgress } from "../../library/for-products/machines.js";
-import { withBackup } from "../../library/for-products/storage.js";
-import { writeNewFile } from "../../sql/files/new-file.js";
+import { extractWholeFile } from "../../sql/files/whole-file-backup.js";
 import { dropHeldTable, machineOf } from "./files/held-table.js";
 import { writeToolTable } from "./migrations/noted-migrations.js";
 import { Connection } from "./native/connection.js";
 import { builtInDriverIfAny, checkDriver, type SqliteDriver } from "./native/driver.js";
 
-/** Two bytes of the header say whether a database uses a write-ahead log, which needs files beside it. */
-const MODE_AT = 18;
-const WITHOUT_LOG = Uint8Array.of(1, 1);
 const NO_DRIVER =
   "the extracted file does not tell Drizzle or Prisma which migrations have run: for that, extract it with Node.js " +
   "22.16 or later, or pass better-sqlite3 to extractDatabase as driver";
@@ -36,17 +30,10 @@ export async function extractDatabase(
   checkKnown("extractDatabase", options, ["driver"]);
   checkDriver(options.driver);
   const driver = options.driver ?? builtInDriverIfAny();
-  await withBackup(backup, (opened) =>
-    writeNewFile(path, async (file) => {
-      for await (const chunk of opened.state()) await file.writeFile(chunk);
-      const { buffer } = await file.read(Buffer.alloc(MAGIC.length), 0, MAGIC.length, 0);
-      if (buffer.toString("latin1") !== MAGIC)
-        throw new BadBackup(`${backup} has no SQLite database: it is a backup of another state machine`);
-      await file.write(WITHOUT_LOG, 0, WITHOUT_LOG.length, MODE_AT);
-      if (driver === undefined) process.emitWarning(NO_DRIVER);
-      else handOverToTool(driver, path);
-    }),
-  );
+  await extractWholeFile(backup, path, () => {
+    if (driver === undefined) process.emitWarning(NO_DRIVER);
+    else handOverToTool(driver, path);
+  });
 }
 
 /** The tool's table replaces ours, which the tool would not keep up to date, and Prisma would report as drift. */

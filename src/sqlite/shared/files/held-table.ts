@@ -1,11 +1,6 @@
 // The table in which a database notes the slot of its last commit. Its name says which machine the file belongs to.
+import { HELD_TABLES } from "../../../sql/files/held-tables.js";
 import type { Connection } from "../native/connection.js";
-
-/**
- * Tools see the database of `createDatabase`, and `drizzle-kit push` would drop a table that it does not know. All of
- * them leave alone what begins with `sqlite_`, and SQLite refuses to drop or alter it.
- */
-export const HELD_TABLES = { sqliteMachine: "_synod", createDatabase: "sqlite_synod" } as const;
 
 export type MachineName = keyof typeof HELD_TABLES;
 

@@ -4,7 +4,8 @@
 import { noSpace } from "../../../base/no-space.js";
 import { messageOf } from "../../../base/thrown.js";
 import { MachineMismatch, StateCorrupt } from "../../../library/for-products/errors.js";
-import { createHeldTable, HELD_TABLES, type MachineName, machineOf } from "../files/held-table.js";
+import { HELD_TABLES } from "../../../sql/files/held-tables.js";
+import { createHeldTable, type MachineName, machineOf } from "../files/held-table.js";
 import { Connection, PAGE_BYTES, type Sqlite } from "../native/connection.js";
 import { localErrorOf, type SqliteDriver, unusable } from "../native/driver.js";
 import { ForeignKeys } from "./foreign-keys.js";
