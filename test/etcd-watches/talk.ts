@@ -17,7 +17,7 @@ export interface Told {
   readonly watches: readonly Plain[];
 }
 
-/** Resolves when the server has nothing left to send to its watches. */
+/** Resolves when the server has queued all events for its watches. */
 export type Settled = () => Promise<unknown>;
 
 /** What answers.jsonl was recorded with. */
@@ -159,6 +159,8 @@ export async function talk(client: Client, seed: number, count: number, settled:
     }
     await stream.flush();
     await settled();
+    // etcd queues answers and events apart, so one answer can overtake events that are ready to be sent.
+    await stream.flush();
     await stream.flush();
     told.push(summary(step, stream.take()));
   }
