@@ -22,6 +22,7 @@ test("the page can be followed to the end, and no log has a credential", { timeo
     // It has the settings of the local store, which a child does not inherit by itself.
     ...process.env,
     SYNOD_COMMAND_TIMEOUT: "60s",
+    SYNOD_DIAL_TIMEOUT: "60s",
     NODE: process.execPath,
     PROGRAM,
     PATH: `${folder}:${process.env.PATH}`,
