@@ -26,7 +26,7 @@ export function nodePageMachine(inspector: Inspector): PageMachine {
 }
 
 export function salvageCommand(dataDir: string): string {
-  return `npx synod sql salvage ${shellWord(dataDir)} saved.db`;
+  return `synod sql salvage ${shellWord(dataDir)} saved.db`;
 }
 
 /** Executing a log needs no SQLite. */
