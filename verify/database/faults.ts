@@ -1,4 +1,11 @@
 // What happens to the processes, disks and links of a cluster with pages. Each fault is over when its promise resolves.
+//
+// The faults are power failures at a random write of a save or a recovery, which leave a sector of garbage; kills,
+// stalls, cuts and lossy links; full disks, also for overwrites; and damage in any file of one replica's pages. An
+// operator replaces running and dead members, or adds one and removes another, and the new member may crash while it
+// catches up. Machines lose their disks, and the next release rolls through them. Seven in ten clusters use discovery,
+// and in a quarter one member is a witness. Three in ten start from an imported file, sometimes with a crash during the
+// import.
 
 import assert from "node:assert/strict";
 import { BLOCK_BYTES } from "../../src/database/blocks/blocks.js";

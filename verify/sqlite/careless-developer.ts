@@ -1,6 +1,9 @@
 // One run with a developer who deploys whatever a merge has left, calls new commands at once, and rolls back.
 // Rule: acknowledged data stays as it was. A release either works, or the cluster says at once what is wrong with it,
 // and then the release before it or a corrected one works.
+//
+// The developer also edits, squashes and batches migrations, checks out other line ends, changes an SQL function, and
+// restarts a replica after `ANALYZE`. The rows must be those of plain SQLite running each migration once.
 
 import assert from "node:assert/strict";
 import { MachineMismatch, Unavailable } from "../../src/index.js";

@@ -1,5 +1,9 @@
 // Machines that cannot serve, commands that are not well, and an operator's orders (M18 to M22): as faults among
 // the others, and as trials on a calm cluster, where the outcome is certain.
+//
+// Machines get little disk, a user who cannot run the command, a taken port, an engine that hangs, or a mistyped path,
+// also from the first start after an import. Commands hang, start slowly, leave a child that cannot be killed, or have
+// their link moved. Once the flaws are mended, the command must come to rest.
 import assert from "node:assert/strict";
 import { PAGE_SIZES } from "../../src/database/blocks/sizes.js";
 import { CANDIDATE_CHECK_MS } from "../../src/volume/ownership/candidates.js";

@@ -1,5 +1,8 @@
 // Trials of two servers and a machine with `--never-own` (M24). Each begins with a command that has run for a while on
 // a calm cluster. The run itself checks all the time that such a machine begins no term.
+//
+// That holds after a switchover, a broken release or a removal, and beside unfit servers. The status and the alarms
+// must tell when only one machine may own.
 import assert from "node:assert/strict";
 import { CANDIDATE_CHECK_MS } from "../../src/volume/ownership/candidates.js";
 import { FAILURES_PER_TURN, MAX_PAUSE_MS } from "../../src/volume/ownership/term-state.js";

@@ -1,5 +1,8 @@
 // Trials of starts that fail, hang or take long (M8, M20), and of what the status then says (M23). Each begins with a
 // command that has run for a while on a calm cluster.
+//
+// The mount fails, the keeper hangs, or the command cannot be executed, ends before or just after it is ready, never
+// gets ready, or hangs later. No flawed machine may have a second turn.
 import assert from "node:assert/strict";
 import type { CommandEnd } from "../../src/library/for-products/admin.js";
 import { FAILURES_PER_TURN, MAX_PAUSE_MS, STEP_TIMEOUT_MS } from "../../src/volume/ownership/term-state.js";

@@ -1,6 +1,11 @@
 // A run in which the shipped supervisors choose the owner. Their operator has given the machines different timeouts.
 // After the faults, a calm cluster must leave its owner alone (M7), replace a dead one in time, and outlive a release
 // whose command fails at once (M8).
+//
+// Operators switch over at the same time, and to dead machines. In some runs the application outlives its command until
+// the cleanup, or the machines are upgraded one by one, while the volume must keep its format. At the end, one bad link
+// must not stop an owner whose timeout is 5 s, a switchover must succeed, or all machines must stop together without a
+// loss.
 import assert from "node:assert/strict";
 import { newCancelController } from "../../src/base/cancel.js";
 import { SINCE } from "../../src/base/protocol-versions.js";

@@ -1,5 +1,8 @@
 // A run without supervisors: the machines take the volume from each other at any moment, and predecessors go on for as
 // long as they can. The safety of the files must rest on the epoch alone (M4).
+//
+// Disks fill up, and each new owner also runs the rules of `synod check`. Programs punch holes, and save files again
+// while they list their directory.
 import assert from "node:assert/strict";
 import { untilMended } from "../database/machine-checks.js";
 import { Owner } from "./owner.js";

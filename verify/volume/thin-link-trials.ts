@@ -1,5 +1,10 @@
 // Trials in which one machine is behind a thin link (M7, M10, M18, L6, P9). Each begins with a command that has run
 // for a while on a calm cluster. The log is short, so a machine that misses an upload has to copy the whole volume.
+//
+// While that machine lags or copies, a dead owner must be replaced in the usual time, and no firewall may be blamed. An
+// upload must end no term, even through the owner's own thin link or if the standby server dies. A cut between the two
+// servers must move the command at most once, and a server that returns must find the writes that only the third
+// machine has.
 import assert from "node:assert/strict";
 import { FORGET_MS } from "../../src/volume/files/batch-limit.js";
 import type { FlawedMachines, Supervised } from "./flawed-machines.js";

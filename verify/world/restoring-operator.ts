@@ -1,6 +1,10 @@
 // An operator restores a backup, and leaves that step in the settings of some machines, so that it runs again when one
 // of them loses its disk. Machines then stop and start in any order. The invariant `oneHistory`: while a machine has
 // newer data, no restored copy acknowledges a write, serves a read or saves a scheduled backup (G13).
+//
+// The cluster has three members and discovery, and may itself come from that backup. The operator also moves, wipes and
+// cuts off machines, while DNS lists all of them or only those that run. At the end, the operator keeps either cluster,
+// or replaces the rivals by machines with other names.
 import { PROTOCOL_VERSION } from "../../src/base/protocol-versions.js";
 import type { BackupMedium } from "../../src/library/node/backup/medium.js";
 import type { BackupPlan } from "../../src/library/node/backup/plan.js";

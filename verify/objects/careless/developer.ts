@@ -1,5 +1,9 @@
 // A developer who makes an ordinary change or an ordinary mistake, in a cluster that has come through its faults.
 // Whatever is not refused must lose no money.
+//
+// The developer renames a field under load, merges a migration late, or deletes a type and uses its name again. Other
+// runs roll back a typo, a command that kills its process, or a crash loop. Without other faults, the rename must fail
+// no call. `../scenarios.ts` has a scenario for each mistake.
 import { demand } from "../../server/checks/answers.js";
 import type { Cluster } from "../cluster.js";
 import { injectFault } from "../faults.js";

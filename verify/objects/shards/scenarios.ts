@@ -1,5 +1,7 @@
 // The scenarios of the searches `shard-trials` and `shards`. A full campaign has 30 even seeds, so neither search can
 // have more scenarios than that.
+//
+// The scenarios of `shards` also fix something rare before the trial, such as a full disk during a move.
 import type { Scenario, Scenarios } from "../../scenario.js";
 import type { LASTING_FAULTS } from "../../world/situations.js";
 import { ABORTED_DEPLOY, BAD_MIGRATION, ROLLBACK, TWO_MIGRATIONS, withStory } from "../scenarios.js";

@@ -1,5 +1,8 @@
 // The search `shard-trials`: only the trial with which a run of `shards` ends, on a new cluster. Each of those long
 // runs draws one trial of many, so a campaign of them tries each only a few times. Some runs take another single part.
+//
+// In place of a trial, some runs deploy a release under open watches, change the nodes, drain a node onto slow disks,
+// upgrade Synod, lose a majority, or save stopped nodes of which one is behind.
 
 import { rm } from "node:fs/promises";
 import { Dice } from "../../dice.js";

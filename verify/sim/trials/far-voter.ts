@@ -1,6 +1,9 @@
 // Two servers and a third voter behind a thin link (L6, P9). In a separate world with a short log, the third falls far
 // behind while the writes stay below the rate of its link. It must copy the state at most once, keep few votes in
 // memory, and catch up. If a server fails meanwhile, it must vote up to its limit, and nothing confirmed may be lost.
+//
+// The voter falls behind through a burst or an absence, while steady writes take up to 60% of its link, and must raise
+// an alarm after a minute. In some runs the servers swap, and reads must go on.
 import { REPLICA_SIZES } from "../../../src/library/replica/sizes.js";
 import { type Dice, streamOf } from "../../dice.js";
 import { InvariantBroken } from "../observer/ghost.js";

@@ -1,6 +1,10 @@
 // Probes a working core, one after the other: a transfer or an orderly shutdown moves leadership without an outage
 // (F25), broken connections and restarts do not move it (F31, F33), and a crash moves it quickly. Only voters with a
 // state are expected to lead, only replicas with a state to serve clients, and only voters to make a quorum.
+//
+// Other probes cut links, lose the tail of a log, and damage records. They also run after membership changes, and with
+// witnesses, which get 15 s to catch up before relaying (E5). A probe is skipped if the cluster lacks the members for
+// it.
 import type { Dice } from "../../dice.js";
 import { crash } from "./crash-probes.js";
 import { damageRecords } from "./damaged-records.js";

@@ -1,5 +1,10 @@
 // One run of `createDatabase`: clients with open transactions on all replicas, first undisturbed, and then while
 // replicas crash or are cut off and the write lock gets lost. `history.ts` checks what they have seen.
+//
+// Five clients speak Hrana, with single statements, batches, savepoints, read-only transactions and schema changes.
+// Some abandon a transaction, or go on after it has failed, and migrators start on all replicas at once. In a quarter
+// of the runs, one replica has an "older" SQLite. Without faults, no writer may fail because of another, and a
+// transaction on a follower must commit although the leader crashes. Two of `mishaps.ts` end the run.
 
 import assert from "node:assert/strict";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
