@@ -232,3 +232,25 @@ test("docs/learning.md begins with the claims of the lecture, each with its func
     assert.ok(readText(testPath).includes(`test("${claim}: `), `${claim}: ${testPath} has no test of it`);
   }
 });
+
+test("every quick start installs Synod in the same way, and no page runs it with npx", () => {
+  const quickStarts = DOCUMENTS.filter((document) => document.endsWith("/quick-start.md"));
+  assert.equal(quickStarts.length, 5);
+  for (const page of quickStarts) {
+    assert.ok(readText(page).includes("[Install Synod](../install.md#install) in an empty directory"), page);
+    assert.ok(readText("README.md").includes(`(${page})`), `README.md does not lead to ${page}`);
+  }
+  // Outside a project, npx would fetch whatever the registry has under that name.
+  const withNpx = DOCUMENTS.filter((document) => /npx synod(?!` outside)/.test(readText(document)));
+  assert.deepEqual(withNpx, []);
+});
+
+test("each figure in the README's table of performance is in a table of docs/performance.md", () => {
+  const measured = new Set(rowsOf(readText("docs/performance.md")).flat());
+  const [, section] = readText("README.md").split("\n## Performance\n");
+  const rows = rowsOf(section!.split("\n## ")[0]!.replaceAll("**", "")).slice(2);
+  assert.ok(rows.length > 0);
+  for (const [, work, ours, , theirs] of rows) {
+    for (const figure of [ours!, theirs!]) assert.ok(measured.has(figure), `${work}: ${figure}`);
+  }
+});

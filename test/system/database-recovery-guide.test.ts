@@ -39,7 +39,6 @@ await database.close();
 
 const COMMANDS = `
 synod() { node "$PROGRAM" "$@"; }
-npx() { "$@"; }
 export SYNOD_TOKEN=$(openssl rand -hex 16) SYNOD_ADMIN_TOKEN=$(openssl rand -hex 16)
 node app.js 1 > 1.log & first=$!
 node app.js 2 > 2.log &

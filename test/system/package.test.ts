@@ -41,7 +41,10 @@ describe("npm pack", () => {
     files = paths;
     const install = blocksOf("docs/install.md", "sh", "## Install").find((block) => /^npm init/.test(block))!;
     assert.ok(install.includes(` ../synod/${filename}\n`));
-    run(project, "sh", "-ec", install.replace("../synod/", `--omit=optional ${QUIETLY.join(" ")} ./`));
+    const commands = install.replace("../synod/", `--omit=optional ${QUIETLY.join(" ")} ./`);
+    // The quick starts need the command on the path.
+    const found = run(project, "sh", "-ec", `${commands}command -v synod`);
+    assert.ok(found.endsWith("/node_modules/.bin/synod\n"), found);
   });
 
   test("contains the program, the library and its documents, and nothing else", () => {

@@ -1,6 +1,5 @@
-// Runs the commands in README: starts `synod dev` as `npm start` does, then runs each `npx synod` line of "Try it", and
-// the TLS example of docs/etcd-server/configuration.md. `npm run test:etcd` compares the etcdctl lines with a real
-// etcd.
+// Starts `synod dev` as the README's `npm start` does, and runs the commands that the etcd server's quick start has for
+// it. Also runs the TLS example of docs/etcd-server/configuration.md.
 
 import assert from "node:assert/strict";
 import { execFile, spawnSync } from "node:child_process";
@@ -18,14 +17,14 @@ import { until } from "../support/until.js";
 const program = join(ROOT, "bin/synod.js");
 const runFile = promisify(execFile);
 
-/** What each line prints. A line of README that is missing here is a failure. */
+/** What each line prints. A line of the page that is missing here is a failure. */
 const PRINTS: Readonly<Record<string, RegExp>> = {
   "put greeting hello": /^OK\n$/,
   "get --prefix greet": /^greeting\nhello\n$/,
   "endpoint health --cluster": /^(?:.* is healthy.*\n){3}$/,
 };
 
-describe("README's commands", () => {
+describe("the cluster of npm start", () => {
   const dataDir = scratchFolder();
   let dev: Running;
   let endpoints = "";
@@ -47,8 +46,8 @@ describe("README's commands", () => {
   });
 
   test("each line prints what it should", async () => {
-    const text = blocksOf("README.md", "sh", "### Try it").join("");
-    const lines = [...text.matchAll(/^npx synod (.*)$/gm)];
+    const text = blocksOf("docs/etcd-server/quick-start.md", "sh", "## A cluster in one command").join("");
+    const lines = [...text.matchAll(/^bin\/synod\.js (.*)$/gm)];
     assert.deepEqual(
       lines.map((match) => match[1]),
       Object.keys(PRINTS),
@@ -72,7 +71,7 @@ test("the TLS example: what is written through one member can be read from anoth
         /127\.0\.0\.1:23([78])(\d)/g,
         (_, row, n) => `127.0.0.1:${port + Number(n) + (row === "8" ? 10 : 0)}`,
       )
-      .replaceAll("npx synod", '"$NODE" "$PROGRAM"'),
+      .replaceAll(/^ *synod /gm, '"$NODE" "$PROGRAM" '),
   );
   const folder = await CertificateFolder.make(t);
   const run = (commands: string) =>

@@ -43,10 +43,10 @@ for (const command of [
     });
 }
 
-test("the README's database compiles, and prints what its comment says", async (t) => {
+test("the quick start's single replica compiles, and prints what its comment says", async (t) => {
   const { project, run } = await projectOf(t);
   const name = "database.ts";
-  const program = programsOf("README.md").get(name)!;
+  const program = programsOf("docs/database/quick-start.md").get(name)!;
   project.write(name, program);
   const [, printed] = /console\.log.* \/\/ (.*\n)/.exec(program)!;
   assert.equal((await run({}, process.execPath, "--no-warnings", name)).trim(), printed!.trim());
@@ -74,7 +74,7 @@ test("docs/database/drizzle.md can be followed: from a file to three processes, 
       project
         .onFreePorts(script)
         .replaceAll("npx drizzle-kit", "node node_modules/drizzle-kit/bin.cjs")
-        .replaceAll("npx synod", `node ${PROGRAM}`),
+        .replaceAll(/\bsynod (?=sql|snapshot)/g, `node ${PROGRAM} `),
     );
   const follow = (words: string) =>
     shell(

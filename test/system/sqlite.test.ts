@@ -63,8 +63,8 @@ test("docs/other-sql/named-commands.md can be followed to the end: the shop, its
   assert.match(await list!(), /"id":2,[^}]*"shipped":null.*"id":1,[^}]*"shipped":"\d{4}-/);
 
   await backUp!();
-  const extract = commands.find((line) => line.startsWith("npx synod "))!;
-  await node(PROGRAM, ...extract.split(" ").slice(2));
+  const extract = commands.find((line) => line.startsWith("synod "))!;
+  await node(PROGRAM, ...extract.split(" ").slice(1));
   const db = plainDatabase(join(shop.folder, "shop.db"));
   assert.equal(db.prepare("SELECT * FROM orders").all().length, 4);
   db.close();
