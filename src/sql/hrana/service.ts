@@ -26,7 +26,7 @@ export interface HttpAnswer {
 }
 
 /** A stream outlives its idle transaction by this much, so that its client is told what has happened. */
-const LINGER_MS = 30_000;
+export const LINGER_MS = 30_000;
 const MOST_SPENT_BATONS = 10_000;
 const EXPIRED_BATON = "expired";
 const PIPELINES = ["/v2/pipeline", "/v3/pipeline"];
@@ -132,6 +132,12 @@ export class HranaService {
     }
   }
 
+  /** Takes over a stream whose client has got this baton elsewhere. */
+  adopt(baton: string, stream: Stream): void {
+    if (this.#isClosed) stream.close();
+    else this.#awaitRequest(baton, stream);
+  }
+
   /** Rolls back the transaction of the stream that has this baton, if any. */
   closeStream(baton: string | null): void {
     this.#take(baton)?.close();
@@ -230,15 +236,19 @@ export class HranaService {
   }
 
   #keep(stream: Stream): string {
-    const { replica, idleTransactionMs } = this.#backend;
-    const { clock, options } = replica;
+    const { options } = this.#backend.replica;
     const { idleState } = stream;
     const baton = batonOf(options.randomHex(16), idleState, !stream.isAutocommit, stream.hasLock);
-    if (idleState !== null && !stream.hasStoredSql) return baton;
+    if (idleState === null || stream.hasStoredSql) this.#awaitRequest(baton, stream);
+    return baton;
+  }
+
+  #awaitRequest(baton: string, stream: Stream): void {
+    const { replica, idleTransactionMs } = this.#backend;
+    const { clock } = replica;
     const expiresAt = clock.now() + idleTransactionMs + LINGER_MS + stream.extraSilenceMs;
     const timer = clock.at(expiresAt, () => this.closeStream(baton));
     this.#waiting.set(baton, { stream, timer });
-    return baton;
   }
 
   #take(baton: string | null): Stream | undefined {

@@ -30,8 +30,10 @@ export class Stream {
   /** Called as soon as a statement has a result, which then waits for the rest of its pipeline. */
   onResult: (result: Result) => void = () => {};
 
-  constructor(session: StreamSession) {
+  /** With `storedSql`, it continues a stream that has stored these texts. */
+  constructor(session: StreamSession, storedSql: Iterable<readonly [number, string]> = []) {
     this.#session = session;
+    for (const [id, sql] of storedSql) this.#store(id, sql);
   }
 
   /** Called before a statement that may open a transaction. */
@@ -54,6 +56,10 @@ export class Stream {
 
   get extraSilenceMs(): number {
     return this.#session.extraSilenceMs ?? 0;
+  }
+
+  get storedSql(): ReadonlyMap<number, string> {
+    return this.#stored;
   }
 
   get hasStoredSql(): boolean {
