@@ -25,6 +25,8 @@ export interface BlockSource {
    * valid until the next call.
    */
   readBlock(snapshot: Snapshot, block: number): Uint8Array;
+  /** Only a source that lacks the old versions of changed blocks has this. It names the state that it reads best. */
+  newest?(): Snapshot | null;
 }
 
 /**

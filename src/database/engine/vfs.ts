@@ -23,6 +23,8 @@ export interface VfsFile extends ByteFile {
   endWriting?(): void;
 }
 
+/** SQLite asks for this many. */
+export const SEED_BYTES = 44;
 const OPEN_MAIN_DB = 0x100;
 const OPEN_WAL = 0x80000;
 const LOCK_SHARED = 1;
@@ -39,6 +41,7 @@ export class Vfs {
   readonly #files = new Map<Pointer, VfsFile>();
   readonly #fileMethods: Pointer;
   #failure: { readonly thrown: unknown } | null = null;
+  #seed: Uint8Array | null = null;
   /** The file of the connection that is being opened. */
   nextDatabase: VfsFile | null = null;
 
@@ -49,8 +52,13 @@ export class Vfs {
     const { api } = instance;
     while (api.sqlite3_vfs_find(0) !== 0) api.sqlite3_vfs_unregister(api.sqlite3_vfs_find(0));
     api.sqlite3_vfs_register(this.#storeVfs(), 1);
-    // The next random number takes its seed from this VFS.
-    api.sqlite3_randomness(0, 0);
+    this.reseed(null);
+  }
+
+  /** The next random number starts from this seed of `SEED_BYTES`, or else from a new one of the host. */
+  reseed(seed: Uint8Array | null): void {
+    this.#seed = seed;
+    this.#instance.api.sqlite3_randomness(0, 0);
   }
 
   /** Returns what a callback has thrown first since the last call. */
@@ -102,7 +110,8 @@ export class Vfs {
       xDlSym: 0,
       xDlClose: 0,
       xRandomness: this.guarded(3, (_vfs, length: number, out: Pointer) => {
-        this.#host.fillRandom(instance.bytesAt(out, length));
+        if (this.#seed === null) this.#host.fillRandom(instance.bytesAt(out, length));
+        else instance.bytes.fill(this.#seed, out, out + length);
         return length;
       }),
       xSleep: this.guarded(2, () => 0),

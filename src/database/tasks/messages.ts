@@ -30,6 +30,16 @@ export interface Task {
   readonly mostBytes: number;
   /** Each statement may run for this long, unless its client `isUnlimited`. */
   readonly timeoutMs: number;
+  /** If there is one, the random numbers of the statements follow from it. */
+  readonly seed?: Uint8Array;
+}
+
+/** A statement that has succeeded, with all that it takes to get the same result again. */
+export interface RecordedStatement {
+  readonly query: Query;
+  readonly now: number;
+  readonly seed: Uint8Array;
+  readonly result: Result;
 }
 
 /** What ties a stream to its connection in the worker. `lost` means that the worker had to close that connection. */

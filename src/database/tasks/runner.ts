@@ -57,6 +57,8 @@ export class Runner {
   readonly #signals: Signals | null;
   readonly #engine: Engine;
   readonly #connections: Connections;
+  /** On an event loop, reads run beside an open transaction, and would otherwise each time need a new connection. */
+  readonly #connectionsOfReads: Connections;
   readonly #linked: LinkedBlocks;
   /** There is at most one draft at a time. It lasts from the first run that names it until it is settled. */
   #draft: Draft | null = null;
@@ -77,6 +79,7 @@ export class Runner {
       signals === null,
     );
     this.#connections = new Connections(this.#engine, signals === null);
+    this.#connectionsOfReads = signals === null ? new Connections(this.#engine, true) : this.#connections;
   }
 
   /** Null for a notice. */
@@ -159,11 +162,16 @@ export class Runner {
     };
     const stateBefore = view.state;
     const isCheck = task.queries.some(({ sql }) => isIntegrityCheck(sql));
-    const connection = orError(() => this.#connections.take(task.stream, view, this.#host.now(), isCheck));
+    const connections = view instanceof Draft ? this.#connections : this.#connectionsOfReads;
+    const connection = orError(() => connections.take(task.stream, view, this.#host.now(), isCheck));
     if (connection instanceof SqlError) return { ...result, failure: failureOf(connection) };
     const ownError = orError(() => {
       connection.lend(view, task.values);
+      // Only now, because opening a connection takes random numbers too.
+      if (task.seed !== undefined) this.#engine.vfs.reseed(task.seed);
       const error = orError(() => this.#execute(connection, task, index, result));
+      // Two threads that went on from one seed would make the same keys.
+      if (task.seed !== undefined) this.#engine.vfs.reseed(null);
       if (error instanceof SqlError) result.failure = failureOf(error);
       if (task.form === "whole" && !connection.handle.isAutocommit)
         connection.execute(plainQuery("ROLLBACK"), UNLIMITED);
@@ -175,7 +183,7 @@ export class Runner {
     }
     result.needsLock = connection.file.wasLockRefused;
     result.hasCommitted = view.state !== stateBefore;
-    result.binding = this.#connections.giveBack(task.stream, connection);
+    result.binding = connections.giveBack(task.stream, connection);
     return result;
   }
 

@@ -74,11 +74,18 @@ export class LinkedBlocks {
 
   /** A source for `stateAfter`. Patching needs the disk, so it waits for the first read, which may fail anyway. */
   after(snapshot: Snapshot, links: readonly Link[]): BlockSource {
+    let start = snapshot;
     let patched: ReadonlyMap<number, Uint8Array> | undefined;
     return {
       readBlock: (_state, block) => {
-        patched ??= this.#patch(snapshot, links);
-        return patched.get(block) ?? this.#pinned.readBlock(snapshot, block);
+        if (patched === undefined) {
+          // Some links may have been applied meanwhile, and the rest lead to the same state.
+          const newest = this.#pinned.newest?.();
+          const applied = 1 + links.findIndex(({ id }) => id === newest?.id);
+          start = applied === 0 ? snapshot : newest!;
+          patched = this.#patch(start, links.slice(applied));
+        }
+        return patched.get(block) ?? this.#pinned.readBlock(start, block);
       },
     };
   }
