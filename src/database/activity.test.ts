@@ -2,8 +2,9 @@
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
+import { IN_WORKER, onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
 import { NEW_CONNECTION } from "./engine/stream-values.js";
+import { NOTE_MS } from "./program/quick-transaction.js";
 import { LONG_HOLD_MS } from "./replica/sessions/lock-holds.js";
 import { drive, rowsOf, SimulatedSync } from "./sync-for-tests.js";
 import { plainQuery } from "./tasks/runner.js";
@@ -79,17 +80,21 @@ scene("exclusive work holds the lock between its statements too", (own, other, c
   }),
 );
 
-scene("kill idle: the others go on, and nothing of the transaction can be committed", async (own, other) => {
-  const transaction = await holdLock(own);
-  const { state, hasLock, sql } = workOn(own).list()[0]!;
-  assert.deepEqual([state, hasLock, sql], ["idle", true, "INSERT INTO t VALUES (?, ?)"]);
-  assert.equal(await killLast(own), "killed");
-  await other.client.execute(INSERT);
-  for (const late of [INSERT, "COMMIT"]) await assert.rejects(transaction.execute(late), KILLED);
-  await transaction.execute(INSERT);
-  assert.equal(await countOn(other), 2);
-  assert.deepEqual(workOn(own).list(), []);
-});
+scene(
+  "kill idle: the others go on, and nothing of the transaction can be committed",
+  async (own, other, cluster) => {
+    const transaction = await holdLock(own);
+    await cluster.sleep(2 * NOTE_MS);
+    const { state, hasLock, sql } = workOn(own).list()[0]!;
+    assert.deepEqual([state, hasLock, sql], ["idle", true, "INSERT INTO t VALUES (?, ?)"]);
+    assert.equal(await killLast(own), "killed");
+    await other.client.execute(INSERT);
+    for (const late of [INSERT, "COMMIT"]) await assert.rejects(transaction.execute(late), KILLED);
+    await transaction.execute(INSERT);
+    assert.equal(await countOn(other), 2);
+    assert.deepEqual(workOn(own).list(), []);
+  },
+);
 
 scene("kill running: the transaction ends even if its statement succeeds", async (own, other) => {
   const transaction = await holdLock(own);
@@ -98,7 +103,7 @@ scene("kill running: the transaction ends even if its statement succeeds", async
   own.sessions.context.observations.noteResult = () => {
     killing ??= killLast(own);
   };
-  await transaction.execute(INSERT);
+  await transaction.execute(`INSERT INTO t ${IN_WORKER}, 2`);
   assert.equal(await killing, "killed");
   await assert.rejects(transaction.execute("COMMIT"), KILLED);
   assert.equal(await countOn(other), 0);

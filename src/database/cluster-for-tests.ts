@@ -13,6 +13,8 @@ import { SimulatedThreads } from "./replica/workers/threads-for-tests.js";
 
 export const TIMEOUTS = { busyTimeoutMs: 15_000, idleTransactionMs: 5000, statementTimeoutMs: 100 };
 export const ENDLESS = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n) SELECT max(i) FROM n";
+/** No event loop runs this function, so the query takes its transaction to a worker. */
+export const IN_WORKER = "SELECT instr('a', 'a')";
 
 /** A query for the numbers from 1 to `count`, in the column `i`. */
 export function numbers(count: number): string {
@@ -28,7 +30,7 @@ export interface SqlReplica {
   exclusively<T>(work: (client: TestClient) => Promise<T>): Promise<T>;
 }
 
-function clientOf(service: Pick<HranaService, "answer">): TestClient {
+export function clientOf(service: Pick<HranaService, "answer">): TestClient {
   return new TestClient((path, body, gone) => post(service, path, body, gone));
 }
 

@@ -16,6 +16,7 @@ import type { Result } from "../../sql/queries/results.js";
 import type { SharedFile } from "../blocks/sharing/link.js";
 import type { StreamValues } from "../engine/stream-values.js";
 import type { SqlCounts } from "../tasks/observations.js";
+import type { Handback, Loan } from "./quick-transactions.js";
 import type { SentPipeline } from "./sent-pipeline.js";
 import type { SyncCalls } from "./sync-calls.js";
 
@@ -57,6 +58,13 @@ export interface HttpCall {
   /** Its signal was aborted before it was sent. */
   readonly isGone: boolean;
   readonly attempt: QuickAttempt | undefined;
+  readonly handback: Handback | undefined;
+}
+
+export interface QuickBegin {
+  /** It is null if the `BEGIN` has failed. */
+  readonly loan: Loan | null;
+  readonly access: ReadAccess | null;
 }
 
 export interface SentAnswer extends WithBuffers {
@@ -149,6 +157,10 @@ export interface ReplicaCalls extends ControlCalls, SyncCalls, AgentCalls {
 
   answer(id: number, call: HttpCall): Promise<SentAnswer>;
   releaseAnswer(id: number): void;
+  /** Runs the `BEGIN` of a quick transaction. Whatever the result is, a handback or `dropQuick` must follow. */
+  beginQuick(id: number, sql: string, needsAccess: boolean): Promise<QuickBegin>;
+  noteQuick(id: number, sql: string): void;
+  dropQuick(id: number): void;
   closeStream(service: number, baton: string | null): void;
   listen(options: CheckedListenOptions): Promise<{ readonly service: number; readonly url: string }>;
   /** For a port whose sockets are in the program's thread. */

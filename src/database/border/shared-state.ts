@@ -101,7 +101,7 @@ export class SharedState {
     Atomics.add(this.words, Word.turnActivity, 1);
   }
 
-  /** This counts the turns of synchronous connections that were ended because they were idle, or killed. */
+  /** This counts the turns with SQL in the program's thread that were ended because they were idle, or killed. */
   get revokedTurns(): number {
     return Atomics.load(this.words, Word.revokedTurns);
   }

@@ -3,14 +3,15 @@
 import type { Query } from "../../sql/hrana/backend.js";
 import type { Outcome } from "../../sql/queries/results.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
-import { BLOCK_BYTES, released, type Snapshot } from "../blocks/blocks.js";
-import { MemoryFolder } from "../blocks/files/memory-folder.js";
+import { BLOCK_BYTES, released, type Snapshot, Unreadable } from "../blocks/blocks.js";
+import type { ScratchDisk } from "../blocks/files/disk.js";
 import type { AttachedFile } from "../blocks/sharing/attached-file.js";
 import type { SharedFile } from "../blocks/sharing/link.js";
 import { isRetired, readShared } from "../blocks/sharing/shared-table.js";
 import type { QuickAttempt, ReadAccess } from "../border/calls.js";
 import { LatestTime } from "../border/latest-time.js";
 import type { PublishedState } from "../border/shared-state.js";
+import { IN_PLACE_BYTES } from "../engine/connection.js";
 import type { MemoryBudget } from "../engine/memory-budget.js";
 import { headOf } from "../engine/sql-text.js";
 import type { StreamValues } from "../engine/stream-values.js";
@@ -24,6 +25,15 @@ import type { RemoteReplica } from "./remote-replica.js";
 const READING = ["SELECT", "VALUES", "WITH"];
 /** After a larger step of the time of day, the replica compares its clock with others before a statement runs. */
 export const MAX_CLOCK_STEP_MS = 500;
+/** The program's thread parses no longer request. */
+export const MAX_QUICK_BODY: number = 2 * IN_PLACE_BYTES;
+/** A commit cannot be interrupted, so this limit on a journal and on a draft is what keeps it short. */
+const SCRATCH_BYTES = 256 << 10;
+const NO_DISK: ScratchDisk = {
+  openTemporary() {
+    throw new Unreadable("evicted", "the transaction is too large for the program's thread");
+  },
+};
 
 export interface QuickReadOptions {
   readonly memory: MemoryBudget;
@@ -59,11 +69,18 @@ export class QuickReads {
   constructor(replica: RemoteReplica, options: QuickReadOptions) {
     this.#replica = replica;
     this.#options = options;
-    const blocks = { readBlock: (snapshot: Snapshot, block: number) => this.#readBlock(snapshot, block) };
+    const blocks = {
+      readBlock: (snapshot: Snapshot, block: number) => this.#readBlock(snapshot, block),
+      newest: () => replica.shared.read().snapshot,
+    };
+    const inPlaceHost = (): RunnerHost => {
+      const host = options.host();
+      return { ...host, blocks, disk: NO_DISK, sizes: { ...host.sizes, memoryBytes: SCRATCH_BYTES } };
+    };
     this.inPlace = new InPlace({
       clock: replica.clock,
       memory: options.memory,
-      platform: { inPlaceHost: () => ({ ...options.host(), blocks, disk: new MemoryFolder() }) },
+      platform: { inPlaceHost },
       sqlNow: () => this.#attached!.time.at(replica.clock.wallNow() + replica.shared.read().correctionMs),
     });
   }
@@ -76,7 +93,7 @@ export class QuickReads {
     let { version } = snapshot;
     try {
       if (this.#fencedCommits < replica.abandonedCommits) await this.#refresh();
-      if (replica.clock.now() >= freshUntil || !this.#isAttached) version = await this.#refresh();
+      if (replica.clock.now() >= freshUntil || !this.isAttached) version = await this.#refresh();
     } catch (error) {
       if (!replica.port.isOpen) return {};
       if (!(error instanceof SqlError)) throw error;
@@ -93,26 +110,33 @@ export class QuickReads {
   }
 
   /** False once the table has grown, or another replica's state has been installed. */
-  get #isAttached(): boolean {
+  get isAttached(): boolean {
     return this.#attached !== null && !isRetired(this.#attached.memory);
+  }
+
+  attach(access: ReadAccess | null): void {
+    if (access === null || !this.#replica.isOpen) return;
+    this.#detach();
+    const attached = this.#options.attach(access);
+    this.#attached = attached && { ...attached, time: new LatestTime(access.latestTime) };
+  }
+
+  /** Whether this thread may now run a statement on top of that state. */
+  mayRunOn({ version }: Snapshot): boolean {
+    const state = this.#replica.shared.read();
+    return state.snapshot !== null && this.#mayRead(state, version);
   }
 
   #refresh(): Promise<number> {
     this.#nextRefresh ??= Promise.resolve().then(async () => {
       this.#nextRefresh = null;
       const { abandonedCommits } = this.#replica;
-      const { version, access } = await this.#replica.port.ask("refresh", !this.#isAttached);
-      if (access !== null && this.#replica.isOpen) this.#attach(access);
+      const { version, access } = await this.#replica.port.ask("refresh", !this.isAttached);
+      this.attach(access);
       this.#fencedCommits = abandonedCommits;
       return version;
     });
     return this.#nextRefresh;
-  }
-
-  #attach(access: ReadAccess): void {
-    this.#detach();
-    const attached = this.#options.attach(access);
-    this.#attached = attached && { ...attached, time: new LatestTime(access.latestTime) };
   }
 
   #detach(): void {
@@ -144,15 +168,16 @@ export class QuickReads {
   #mayRead({ wallOffsetMs }: PublishedState, version: number): boolean {
     const { clock, isOpen } = this.#replica;
     // The copy of another replica's state may be older than the one that was fresh.
-    const isSameFile = this.#isAttached && this.#attached!.memory.firstVersion <= version;
+    const isSameFile = this.isAttached && this.#attached!.memory.firstVersion <= version;
     return (
       isOpen && isSameFile && Math.abs(clock.wallNow() - clock.now() - wallOffsetMs) <= MAX_CLOCK_STEP_MS
     );
   }
 
   #readBlock(snapshot: Snapshot, block: number): Uint8Array {
-    const { memory, file } = this.#attached!;
-    if (readShared(memory, file, snapshot, block, this.#buffer)) return this.#buffer;
+    const attached = this.#attached;
+    if (attached !== null && readShared(attached.memory, attached.file, snapshot, block, this.#buffer))
+      return this.#buffer;
     this.#hasMissedBlock = true;
     throw released();
   }

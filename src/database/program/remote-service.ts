@@ -3,7 +3,6 @@
 import type { CancelSignal } from "../../base/cancel.js";
 import { inPieces } from "../../sql/hrana/answer-rows.js";
 import type { Query } from "../../sql/hrana/backend.js";
-import { BadRequest, readPipeline } from "../../sql/hrana/requests.js";
 import { type PipelineResponse, pipelineJson } from "../../sql/hrana/responses.js";
 import {
   closedRefusal,
@@ -20,22 +19,24 @@ import { SqlError } from "../../sql/queries/sql-error.js";
 import type { HttpCall } from "../border/calls.js";
 import { changeEvents } from "../border/change-events.js";
 import { chunksOfPipeline, decodePipeline } from "../border/sent-pipeline.js";
-import { IN_PLACE_BYTES } from "../engine/connection.js";
 import { headOf } from "../engine/sql-text.js";
 import { NEW_STREAM } from "../engine/stream-values.js";
-import { looksLikeRead, type QuickReads } from "./quick-reads.js";
+import { looksLikeRead, MAX_QUICK_BODY, type QuickReads } from "./quick-reads.js";
+import { pipelineIn, QuickTransactions } from "./quick-transactions.js";
 import type { RemoteReplica } from "./remote-replica.js";
 
 export class RemoteService {
   readonly #replica: RemoteReplica;
   readonly #service: number;
   readonly #quickReads: QuickReads | undefined;
+  readonly #quickTransactions: QuickTransactions | undefined;
 
   /** Without `quickReads`, every request crosses the border. */
   constructor(replica: RemoteReplica, service: number, quickReads?: QuickReads) {
     this.#replica = replica;
     this.#service = service;
     this.#quickReads = quickReads;
+    this.#quickTransactions = quickReads && new QuickTransactions(replica, quickReads);
   }
 
   /** As `HranaService` says, for a caller that takes large answers in pieces. */
@@ -44,8 +45,12 @@ export class RemoteService {
     const read = this.#quickReads !== undefined && isPipeline(method, path) ? singleReadIn(body) : null;
     const { outcome, attempt } = read === null ? {} : await this.#quickReads!.read(read, NEW_STREAM);
     if (outcome !== undefined) return answerOfRead(outcome);
+    const trying = read === null ? this.#quickTransactions?.attempt(method, path, body, gone) : null;
+    const { answer, handback } = trying ? await trying : {};
+    if (answer !== undefined) return answer;
     if (!replica.takesCalls) return closedRefusal();
-    const call = { service: this.#service, method, path, body, attempt, isGone: gone?.aborted === true };
+    const isGone = gone?.aborted === true;
+    const call = { service: this.#service, method, path, body, attempt, handback, isGone };
     try {
       return await replica.remote.abortable(gone, (id) => this.#forward(id, call, gone));
     } catch (error) {
@@ -70,6 +75,7 @@ export class RemoteService {
   }
 
   closeStream(baton: string | null): void {
+    if (baton !== null) this.#quickTransactions?.closeStream(baton);
     this.#replica.port.tell("closeStream", this.#service, baton);
   }
 
@@ -102,19 +108,13 @@ export class RemoteService {
 /** Null unless the request opens a stream for one read, and closes it. That is how clients send a query. */
 function singleReadIn(body: string): Query | null {
   // This spares the statements of a transaction a second parse.
-  if (body.length > 2 * IN_PLACE_BYTES || !body.includes('"close"')) return null;
-  try {
-    const { baton, requests } = readPipeline(body, false);
-    const [first, last] = requests;
-    if (baton !== null || requests.length !== 2 || first?.type !== "execute" || last?.type !== "close")
-      return null;
-    const { sql } = first.stmt;
-    return typeof sql === "string" && looksLikeRead(sql) ? { ...first.stmt, sql } : null;
-  } catch (error) {
-    // The replica's thread words the refusal.
-    if (error instanceof BadRequest) return null;
-    throw error;
-  }
+  if (body.length > MAX_QUICK_BODY || !body.includes('"close"')) return null;
+  const pipeline = pipelineIn(body);
+  if (pipeline?.baton !== null || pipeline.requests.length !== 2) return null;
+  const [first, last] = pipeline.requests;
+  if (first?.type !== "execute" || last?.type !== "close") return null;
+  const { sql } = first.stmt;
+  return typeof sql === "string" && looksLikeRead(sql) ? { ...first.stmt, sql } : null;
 }
 
 function answerOfRead(outcome: Outcome): HttpAnswer {

@@ -88,8 +88,8 @@ export class InPlace {
   }
 
   /**
-   * Runs the next statement of a transaction, for a caller that has waited for `nextTurn`. The first one takes the place
-   * of any other transaction. After null, call `dropDraft`: only a worker can go on, from the beginning.
+   * Runs the next statement of a transaction, for a caller that has waited for `nextTurn`. A first statement drops any
+   * other transaction. After null, call `dropDraft`: only a worker can go on, from the beginning.
    */
   runInDraft(base: DraftBase, query: Query, isFirst: boolean): DraftRun | null {
     if (isFirst && this.#open !== null) this.dropDraft(this.#open.draft);

@@ -18,7 +18,7 @@ import type { ServiceLimits } from "../../../sql/hrana/service.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import { SqlTopic } from "../../../sql/writers/topics.js";
 import { applicationIdIn } from "../../blocks/blocks.js";
-import type { CallsToProgram, Refreshed, ReplicaCalls } from "../../border/calls.js";
+import type { CallsToProgram, ReadAccess, Refreshed, ReplicaCalls } from "../../border/calls.js";
 import type { SharedState } from "../../border/shared-state.js";
 import { type PageReplica, storeOf } from "../pages/machine.js";
 import type { Context } from "../sessions/context.js";
@@ -74,7 +74,7 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
   const control = new ControlServer(controlled, updates, replica.clock);
   const publisher = new Publisher({ replica, context, shared, programClock, updates });
   const watchdog = new ProgramWatchdog(replica, context, shared);
-  const services = new Services(sessions, parts.limits);
+  const services = new Services(sessions, shared, parts.limits);
   const exclusive = new ExclusiveRuns(sessions, services);
   const sync = new SyncServer(sessions, shared);
   const migrator = prismaMigrator(sessions);
@@ -165,6 +165,12 @@ export function serveProgram(parts: ServedParts, end: ChannelEnd): Served {
     answer: (id, call) =>
       running.add(control.withSignal(id, (gone) => services.answer(id, call, gone), call.isGone)),
     releaseAnswer: (id) => services.releaseAnswer(id),
+    async beginQuick(id, sql, needsAccess) {
+      const loan = await running.add(control.withSignal(id, (gone) => services.lent.begin(id, sql, gone)));
+      return { loan, access: needsAccess && loan !== null && context.hasState ? accessOf(context) : null };
+    },
+    noteQuick: (id, sql) => services.lent.noteStatement(id, sql),
+    dropQuick: (id) => services.lent.drop(id),
     closeStream: (service, baton) => services.closeStream(service, baton),
     listen: (options) => services.listen(options),
     openService: (limits, url, isReadOnly, fingerprint) =>
@@ -206,15 +212,16 @@ function applicationIdOf({ pages, hasState, replica }: Context): number {
   }
 }
 
+function accessOf({ pages }: Context): ReadAccess {
+  return { ...pages.share(), latestTime: pages.latestTime.shared };
+}
+
 async function refresh(context: Context, needsAccess: boolean): Promise<Refreshed> {
   const { pages } = context;
   try {
     if (!context.isFresh) await context.catchUp();
     const { version } = pages.current;
-    return {
-      version,
-      access: needsAccess ? { ...pages.share(), latestTime: pages.latestTime.shared } : null,
-    };
+    return { version, access: needsAccess ? accessOf(context) : null };
   } catch (thrown) {
     const error = sqlErrorOf(thrown);
     context.noteFailure(error);

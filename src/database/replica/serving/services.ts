@@ -8,6 +8,7 @@ import {
   MOST_ANSWER_BYTES,
 } from "../../../sql/api/listen-options.js";
 import { listenFor } from "../../../sql/api/listener.js";
+import type { Backend } from "../../../sql/hrana/backend.js";
 import { errorIn } from "../../../sql/hrana/responses.js";
 import {
   closedRefusal,
@@ -17,8 +18,10 @@ import {
 } from "../../../sql/hrana/service.js";
 import { type HttpCall, OWN_SERVICE, type SentAnswer } from "../../border/calls.js";
 import { chunksOfPipeline, encodePipeline } from "../../border/sent-pipeline.js";
+import type { SharedState } from "../../border/shared-state.js";
 import { POLICIES } from "../sessions/origins.js";
 import { MOST_OWN_STREAMS, type Sessions } from "../sessions/sessions.js";
+import { LentStreams } from "./lent-streams.js";
 import { DatabasePortService } from "./port-service.js";
 
 type Service = Pick<HranaService, "answer"> & Partial<Pick<HranaService, "closeStream" | "close">>;
@@ -32,10 +35,13 @@ export class Services {
   /** The large answers that the program has yet to take, by the ids of their calls. */
   readonly #untaken = new Map<number, NonNullable<HttpAnswer["large"]>["rows"]>();
   #lastNumber = OWN_SERVICE;
+  readonly lent: LentStreams;
 
-  constructor(sessions: Sessions, limits: ServiceLimits = OWN_LIMITS) {
+  constructor(sessions: Sessions, shared: SharedState, limits: ServiceLimits = OWN_LIMITS) {
+    const own = new HranaService(sessions.backend(POLICIES.program), limits);
     this.#sessions = sessions;
-    this.#services.set(OWN_SERVICE, new HranaService(sessions.backend(POLICIES.program), limits));
+    this.#services.set(OWN_SERVICE, own);
+    this.lent = new LentStreams(sessions, shared, own);
   }
 
   /** Without a service, this only takes a number. */
@@ -76,17 +82,13 @@ export class Services {
   }
 
   async answer(id: number, call: HttpCall, gone: CancelSignal): Promise<SentAnswer> {
-    const { method, path, attempt } = call;
+    const { method, path, attempt, handback } = call;
     const service = this.#services.get(call.service);
-    const backend = attempt && this.#sessions.backend(POLICIES.program, attempt);
-    const { status, body, large, pipeline } = await (service?.answer(
-      method,
-      path,
-      call.body,
-      gone,
-      true,
-      backend,
-    ) ?? closedRefusal());
+    const answer = (backend?: Backend): Promise<HttpAnswer> =>
+      service?.answer(method, path, call.body, gone, true, backend) ?? Promise.resolve(closedRefusal());
+    const { status, body, large, pipeline } = await (handback === undefined
+      ? answer(attempt && this.#sessions.backend(POLICIES.program, attempt))
+      : this.lent.takeBack(handback, answer));
     const baton = pipeline?.baton ?? null;
     if (large === undefined)
       return pipeline?.results.some(errorIn)

@@ -55,6 +55,11 @@ export class SessionWork implements Killable {
     this.#hasFurtherStatements = queries.length > 1;
   }
 
+  /** For a statement that has run in the program's thread. */
+  noteStatement(sql: string): void {
+    this.#sql = sql;
+  }
+
   /**
    * Returns the error that the client gets instead, if a kill has made the call fail with this code. Any other outcome
    * stands, above all an unknown one.

@@ -12,6 +12,7 @@ import { busy, clientHasGone, SqlError } from "../../../sql/queries/sql-error.js
 import { LockTimeout } from "../../../sql/writers/write-gate.js";
 import type { Snapshot } from "../../blocks/blocks.js";
 import type { QuickAttempt } from "../../border/calls.js";
+import type { Progress } from "../../border/quick-transactions.js";
 import type { Mode } from "../../engine/connection.js";
 import { withoutLiterals } from "../../engine/sql-text.js";
 import {
@@ -28,7 +29,7 @@ import { type StreamValues, withForeignKeys } from "../../engine/stream-values.j
 import { errorOf, type Form, failureOf, type Task, type TaskResult } from "../../tasks/messages.js";
 import { plainQuery } from "../../tasks/runner.js";
 import { FatalTask, type Thread } from "../workers/thread.js";
-import { Skipped } from "./attempt.js";
+import { type Attempt, Skipped } from "./attempt.js";
 import type { Context } from "./context.js";
 import { IdleTimer } from "./idle-timer.js";
 import type { OriginPolicy } from "./origins.js";
@@ -220,6 +221,29 @@ export class Session {
     if (result instanceof SqlError) throw result;
     if (result.failure !== null) throw errorOf(result.failure);
     return result.description!;
+  }
+
+  /** Right after `BEGIN`: lends the draft to the program's thread, unless that has failed. A loss calls `revoke`. */
+  lend(revoke: () => void): Attempt | null {
+    if (this.#transaction?.kind !== "writing") return null;
+    this.#transaction.attempt.lend(revoke);
+    return this.#transaction.attempt;
+  }
+
+  noteLentStatement(sql: string): void {
+    if (this.#transaction?.kind !== "writing") return;
+    this.#work.noteStatement(sql);
+    this.#idleTimer.stop();
+    this.#idleTimer.watchTransaction();
+  }
+
+  /** Call this before the next statement. If the transaction was lost meanwhile, that fails as usual. */
+  takeBack(progress: Progress, values: StreamValues): void {
+    const transaction = this.#transaction;
+    this.values = values;
+    if (transaction?.kind !== "writing") return;
+    transaction.attempt.takeBack(progress);
+    transaction.owesBegin = progress.kind === "open" && progress.statements.length === 0;
   }
 
   /** For results that wait for their commit. They replace those of an earlier attempt. */

@@ -89,7 +89,10 @@ export class Thread {
   }
 
   /** Rejects with an `SqlError`. */
-  async run(request: Omit<Run, "now">, clients: readonly TaskClient[]): Promise<Ran> {
+  async run(
+    request: Omit<Run, "now"> & Partial<Pick<Run, "now">>,
+    clients: readonly TaskClient[],
+  ): Promise<Ran> {
     const reply = await this.#call({ now: this.#context.sqlNow(), ...request }, clients);
     assert(reply.kind === "ran", "a reply fits its request");
     return reply;
