@@ -150,7 +150,7 @@ function jsonOf(value: StoredValue): object {
   return { type: "blob", base64: Buffer.from(value).toString("base64") };
 }
 
-function rowsOf({ cols, rows, affected_row_count, last_insert_rowid }: Json): Rows {
+export function rowsOf({ cols, rows, affected_row_count, last_insert_rowid }: Json): Rows {
   const storedOf = ({ type, value, base64 }: Json): StoredValue => {
     if (type === "blob") return Uint8Array.from(Buffer.from(base64, "base64"));
     return type === "integer" ? BigInt(value) : (value ?? null);

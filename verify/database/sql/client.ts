@@ -9,6 +9,7 @@ import { callAsync } from "./async-callers.js";
 import { isSqlError, marked } from "./history.js";
 import { LastingStream } from "./lasting-stream.js";
 import { DONE, failed, resultOf } from "./native.js";
+import { OrmStream } from "./orm-stream.js";
 import type { PortUsers } from "./port-users.js";
 import { GONE, type Server, type Stage } from "./stage.js";
 import { type Drawn, plain } from "./statements.js";
@@ -40,6 +41,8 @@ export class Client {
       sync: () => this.#useSync(server),
       async: () => callAsync(this.#stage, server, this.#number),
       stream: () => new StreamUser(this.#stage, this.#number, client.stream()).use(),
+      transaction: () =>
+        new StreamUser(this.#stage, this.#number, new OrmStream(dice, client.stream())).useForTransaction(),
       batch: () =>
         this.batch(
           client,
@@ -60,6 +63,7 @@ export class Client {
     await acts[
       dice.chooseWeighted("act", {
         stream: 6,
+        transaction: statements.areSmall ? 16 : 8,
         lasting: 4,
         sync: 3,
         async: 3,

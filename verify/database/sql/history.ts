@@ -100,7 +100,12 @@ export class History {
     return transaction;
   }
 
-  noteRun({ queries }: Task, result: TaskResult, base: StateId, draft: StateId | null): void {
+  noteRun(
+    { queries }: Pick<Task, "queries">,
+    result: TaskResult,
+    base: StateId,
+    draft: StateId | null,
+  ): void {
     const client = Number(/client (\d+)/.exec(queries.map(({ sql }) => sql).join())?.[1]);
     this.noteSighting(this.latestOf(client), { base, draft, result });
   }

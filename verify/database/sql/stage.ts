@@ -5,6 +5,7 @@ import type { StateId } from "../../../src/database/blocks/blocks.js";
 import { SharedState } from "../../../src/database/border/shared-state.js";
 import { post, programSideOf } from "../../../src/database/border-for-tests.js";
 import { ENDLESS } from "../../../src/database/cluster-for-tests.js";
+import { kindOf } from "../../../src/database/engine/statement-kind.js";
 import type { ProgramSide } from "../../../src/database/program/program-side.js";
 import type { RemoteConnection } from "../../../src/database/program/remote-connection.js";
 import type { Context } from "../../../src/database/replica/sessions/context.js";
@@ -12,7 +13,7 @@ import type { ThreadPlatform } from "../../../src/database/replica/workers/port.
 import { SimulatedThreads } from "../../../src/database/replica/workers/threads-for-tests.js";
 import { SimulatedSync } from "../../../src/database/sync-for-tests.js";
 import type { InPlace } from "../../../src/database/tasks/in-place.js";
-import type { Ran, Run } from "../../../src/database/tasks/messages.js";
+import type { Ran, Run, Task } from "../../../src/database/tasks/messages.js";
 import { abandoned, killedByOperator } from "../../../src/database/tasks/signals.js";
 import { type Failure, TestClient } from "../../../src/sql/hrana/client-for-tests.js";
 import type { HranaService } from "../../../src/sql/hrana/service.js";
@@ -89,6 +90,8 @@ export class Stage {
   readonly finalReads = new FinalReads();
   /** Of the drafts that are on top of a commit in flight. */
   readonly #bases = new Map<StateId | null, StateId>();
+  /** How many statements a worker has repeated on each draft, until it runs the next one. */
+  readonly #replayed = new Map<StateId | null, number>();
   readonly servers = new Map<number, Server>();
   /** Beside exclusive work no statement has a time limit, so a run has either that or endless ones. */
   readonly hasMigrators: boolean;
@@ -187,6 +190,7 @@ export class Stage {
     this.ports.add(life, sessions);
     this.#watchInPlace(sessions.context.inPlace, "a read runs in place");
     this.#watchInPlace(program.quickReads.inPlace, "a read runs in the program's thread");
+    this.#watchQuickTransactions(program.quickReads.inPlace);
     this.finalReads.watch(life, sessions.context, program.quickReads);
     let unreportedKills = 0;
     replica.on("fault", ({ text, error }) => {
@@ -256,11 +260,38 @@ export class Stage {
     if (ahead.length > 0) this.reach("a transaction runs on top of one in flight");
     const base = this.#bases.get(draft) ?? snapshot.id;
     for (const [i, result] of results.entries()) this.history.noteRun(tasks[i]!, result, base, draft);
+    this.#noteReplay(draft, tasks[0]!);
     const committed = results.filter(({ hasCommitted }) => hasCommitted);
     if (draft === null) this.reach("a read runs in a worker");
     if (committed.length > 1) this.reach("transactions share an entry");
     if (committed.some((each) => each.results.length === 0))
       this.reach("a statement fails, and still commits");
+  }
+
+  #watchQuickTransactions(inPlace: InPlace): void {
+    const runInDraft = inPlace.runInDraft.bind(inPlace);
+    inPlace.runInDraft = (base, query, isFirst) => {
+      const run = runInDraft(base, query, isFirst);
+      if (run === null) return null;
+      const { snapshot, draft, ahead } = base;
+      this.history.noteRun({ queries: [query] }, run.ran.results[0]!, ahead.at(-1)?.id ?? snapshot.id, draft);
+      if (ahead.length > 0) this.reach("a quick transaction runs on top of one in flight");
+      if (run.ran.changes !== null) this.reach("a quick transaction commits in the program's thread");
+      return run;
+    };
+  }
+
+  /** Only the statements of a replay have seeds. */
+  #noteReplay(draft: StateId | null, { seed, queries }: Task): void {
+    const replayed = this.#replayed.get(draft) ?? 0;
+    if (seed !== undefined) return void this.#replayed.set(draft, replayed + 1);
+    if (!this.#replayed.delete(draft)) return;
+    if (kindOf(queries[0]!.sql) === "commit")
+      this.reach("a quick transaction moves to a worker for its commit");
+    else
+      this.reach(
+        `a quick transaction moves to a worker after ${replayed === 1 ? "its first" : "a later"} statement`,
+      );
   }
 
   #watchInPlace(inPlace: InPlace, situation: Situation): void {

@@ -91,6 +91,20 @@ export class Statements {
     );
   }
 
+  /** One that seldom takes its transaction out of the program's thread. */
+  quick(): Drawn {
+    const id = this.#dice.below(4);
+    return this.#dice.chance(0.4)
+      ? this.#smallWrite()
+      : plain(
+          this.#dice.pick([
+            `SELECT id, length(body) FROM bulk WHERE id IN (${id}, 99)`,
+            `REPLACE INTO bulk VALUES (${id}, '${this.#dice.below(99)}')`,
+            `UPDATE bulk SET body = length(body) + 1 WHERE id = ${id} RETURNING body`,
+          ]),
+        );
+  }
+
   #smallWrite(): Drawn {
     const id = this.#dice.below(4);
     return plain(

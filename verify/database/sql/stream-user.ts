@@ -85,6 +85,20 @@ export class StreamUser {
     await this.#unjudged({ type: "close" });
   }
 
+  /** As an ORM does: one transaction on a new stream. Any statement may be one that needs a worker. */
+  async useForTransaction(): Promise<void> {
+    const { dice, statements } = this.#stage;
+    const draws = {
+      quick: () => statements.quick(),
+      control: () => statements.control(),
+      any: () => this.#draw(),
+    };
+    await this.#transact(dice.pick(["BEGIN", "BEGIN IMMEDIATE"]), () =>
+      draws[dice.weighted({ quick: 12, control: 1, any: 2 })](),
+    );
+    await this.#unjudged({ type: "close" });
+  }
+
   #draw(): Drawn {
     const { dice, statements, isCalm, hasMigrators } = this.#stage;
     if (!isCalm && !hasMigrators && dice.chance(0.01)) return statements.endless();
