@@ -2,9 +2,11 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import type { TestStream } from "../sql/hrana/client-for-tests.js";
-import { IN_WORKER, onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
+import { stateIdOf } from "./blocks/blocks.js";
+import { IN_WORKER, numbers, onCluster, type SqlReplica, TIMEOUTS } from "./cluster-for-tests.js";
 import { watch } from "./program/live-query.js";
 import { drive, rowsOf, SimulatedSync } from "./sync-for-tests.js";
+import { InPlace, MAX_DRAFT_READS } from "./tasks/in-place.js";
 import { plainQuery } from "./tasks/runner.js";
 
 const INSERT = "INSERT INTO t VALUES (1)";
@@ -130,6 +132,57 @@ scene("B6 large commit: a worker writes the pages of a large transaction", async
   await transaction.execute("COMMIT");
   assert.equal(inWorkers.at(-1), "COMMIT");
   assert.equal(await countOn(own), 41);
+});
+
+scene(
+  "B6 whole table: a DELETE that SQLite cannot interrupt reads few blocks on the event loop",
+  async (own) => {
+    await own.client.execute(`INSERT INTO t SELECT zeroblob(3000) FROM ${numbers(4 * MAX_DRAFT_READS)}`);
+    const { pages, memory, replica } = own.sessions.context;
+    let reads = 0;
+    const blocks = {
+      readBlock(...given: Parameters<typeof pages.readBlock>) {
+        reads += 1;
+        return pages.readBlock(...given);
+      },
+    };
+    const platform = { inPlaceHost: () => ({ ...own.threads.inPlaceHost(), blocks }) };
+    const inPlace = new InPlace({ clock: replica.clock, memory, platform, sqlNow: () => 0 });
+    const base = { snapshot: pages.pin(), draft: stateIdOf(1, 1), ahead: [] };
+    assert.equal(inPlace.runInDraft(base, plainQuery("DELETE FROM t"), true), null);
+    assert.equal(reads, MAX_DRAFT_READS);
+    inPlace.discard();
+    pages.release(base.snapshot);
+
+    const transaction = await beginWith(own, "DELETE FROM t");
+    await transaction.execute("COMMIT");
+    assert.equal(await countOn(own), 0);
+  },
+);
+
+scene(
+  "B6 one request: a request with a whole transaction goes to the replica's thread at once",
+  async (own) => {
+    const { inPlace } = own.program.quickReads;
+    inPlace.runInDraft = () => assert.fail("the program's thread has run a statement");
+    const requests = ["BEGIN", INSERT, "COMMIT"].map((sql) => ({ type: "execute", stmt: { sql } }));
+    await assert.doesNotReject(own.client.stream().pipeline(...requests));
+    assert.equal(await countOn(own), 1);
+  },
+);
+
+scene("B6 crossing: a client that leaves just as it is answered holds nobody up", async (own, _, cluster) => {
+  const transaction = await own.client.begin();
+  const leaving = new AbortController();
+  own.program.quickReads.observations.noteResult = () => leaving.abort();
+  const requests = [{ type: "execute", stmt: { sql: INSERT } }];
+  await own.client.send(
+    "/v2/pipeline",
+    JSON.stringify({ baton: transaction.baton, requests }),
+    leaving.signal,
+  );
+  await cluster.sleep(100);
+  assert.deepEqual(own.sessions.context.openWork.list(), []);
 });
 
 scene("a synchronous write does not wait for a transaction in its own thread, which goes on", async (own) => {

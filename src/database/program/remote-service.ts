@@ -47,7 +47,11 @@ export class RemoteService {
     if (outcome !== undefined) return answerOfRead(outcome);
     const trying = read === null ? this.#quickTransactions?.attempt(method, path, body, gone) : null;
     const { answer, handback } = trying ? await trying : {};
-    if (answer !== undefined) return answer;
+    if (answer !== undefined) {
+      // The abort has crossed the answer, and nobody else would end the transaction.
+      if (gone?.aborted) this.closeStream(answer.pipeline!.baton);
+      return answer;
+    }
     if (!replica.takesCalls) return closedRefusal();
     const isGone = gone?.aborted === true;
     const call = { service: this.#service, method, path, body, attempt, handback, isGone };

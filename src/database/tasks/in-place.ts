@@ -6,7 +6,7 @@ import { assert } from "../../base/assert.js";
 import type { Clock } from "../../base/clock.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import { SqlError } from "../../sql/queries/sql-error.js";
-import type { Snapshot, StateId } from "../blocks/blocks.js";
+import { type BlockSource, type Snapshot, type StateId, Unreadable } from "../blocks/blocks.js";
 import type { Link } from "../blocks/changes/links.js";
 import { IN_PLACE_BYTES } from "../engine/connection.js";
 import type { MemoryBudget } from "../engine/memory-budget.js";
@@ -28,6 +28,11 @@ const READ_MS = 2;
 const ANSWER_BYTES = { usual: 256 << 10, scarce: 4 << 10 };
 /** After reads have had this much of a turn of the event loop, the others wait for the next. */
 const TURN_MS = 5;
+/**
+ * The time limit interrupts neither the patching of the commits in flight, nor an instruction that frees a whole table
+ * or a long value. So a statement of a transaction may read only this many blocks.
+ */
+export const MAX_DRAFT_READS = 256;
 const DRAFT_STREAM = 1;
 
 export interface DraftBase {
@@ -56,6 +61,8 @@ export class InPlace {
   #host: RunnerHost | undefined;
   /** The runner has an open transaction on this draft. */
   #open: DraftBase | null = null;
+  /** How many more blocks the running statement may read. */
+  #readsLeft = Number.POSITIVE_INFINITY;
   /**
    * The first read in a turn of the event loop sets this, and the next turn clears it. Reads that come after `until`
    * wait for `ended`.
@@ -97,7 +104,8 @@ export class InPlace {
     const seed = new Uint8Array(SEED_BYTES);
     this.#hostInUse.fillRandom(seed);
     const now = this.#context.sqlNow();
-    const ran = this.#run(base, { ...taskInDraft(query), form: isFirst ? "begin" : "plain", seed }, now);
+    const task: Task = { ...taskInDraft(query), form: isFirst ? "begin" : "plain", seed };
+    const ran = this.#run(base, task, now, MAX_DRAFT_READS);
     if (ran === null || this.#runner === null) return null;
     const result = ran.kind === "ran" ? ran.results[0]! : null;
     const isOpen = result?.binding === "transaction";
@@ -127,8 +135,23 @@ export class InPlace {
   }
 
   get #hostInUse(): RunnerHost {
-    this.#host ??= this.#context.platform.inPlaceHost();
+    if (this.#host === undefined) {
+      const host = this.#context.platform.inPlaceHost();
+      this.#host = { ...host, blocks: this.#limited(host.blocks) };
+    }
     return this.#host;
+  }
+
+  #limited(blocks: BlockSource): BlockSource {
+    return {
+      readBlock: (snapshot, block) => {
+        this.#readsLeft -= 1;
+        if (this.#readsLeft < 0)
+          throw new Unreadable("evicted", "the statement is too large for an event loop");
+        return blocks.readBlock(snapshot, block);
+      },
+      newest: () => blocks.newest?.() ?? null,
+    };
   }
 
   #forgetDraft(): void {
@@ -141,6 +164,7 @@ export class InPlace {
     { snapshot, draft, ahead = [] }: Pick<Run, "snapshot" | "draft" | "ahead">,
     task: Task,
     now: number,
+    maxReads = Number.POSITIVE_INFINITY,
   ): Reply | null {
     if (task.queries.some((query) => sizeOf(query) > IN_PLACE_BYTES)) return null;
     const { clock, memory } = this.#context;
@@ -153,6 +177,7 @@ export class InPlace {
     };
     const mostBytes = Math.min(task.mostBytes, memory.isScarce ? ANSWER_BYTES.scarce : ANSWER_BYTES.usual);
     const tasks = [{ ...task, timeoutMs: READ_MS, mostBytes }];
+    this.#readsLeft = maxReads;
     try {
       this.#runner ??= new Runner(this.#hostInUse, null);
       const reply = this.#runner.answer({ kind: "run", now, snapshot, draft, ahead, tasks })!;
