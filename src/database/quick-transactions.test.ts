@@ -171,6 +171,14 @@ scene(
   },
 );
 
+scene("a column named end does not send its transaction to a worker", async (own) => {
+  const inWorkers = statementsInWorkers(own);
+  const transaction = own.client.stream();
+  await transaction.execute("BEGIN", { type: "execute", stmt: { sql: 'SELECT 1 AS "end"' } });
+  await transaction.execute("COMMIT");
+  assert.deepEqual(inWorkers, []);
+});
+
 scene("B6 crossing: a client that leaves just as it is answered holds nobody up", async (own, _, cluster) => {
   const transaction = await own.client.begin();
   const leaving = new AbortController();

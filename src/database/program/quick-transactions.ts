@@ -12,7 +12,7 @@ import type { RemoteReplica } from "./remote-replica.js";
 /** This only spares other requests a second parse. */
 const MAY_BEGIN = /"\s*(?:\/\*.{0,100}?\*\/\s*)?BEGIN\b/i;
 /** A first request that also ends its transaction must not depend on this thread's event loop while it has the turn. */
-const MAY_END = /"\s*(?:\/\*.{0,100}?\*\/\s*)?(?:COMMIT|END|ROLLBACK)\b/i;
+const MAY_END = /"sql"\s*:\s*"(?:\s|\\[nrt])*(?:\/\*.{0,100}?\*\/\s*)?(?:COMMIT|END|ROLLBACK)\b/i;
 /** If transactions keep moving to a worker, each has run twice. Then up to this many in a row are not tried here. */
 const MAX_SKIPPED = 16;
 

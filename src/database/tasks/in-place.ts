@@ -29,8 +29,8 @@ const ANSWER_BYTES = { usual: 256 << 10, scarce: 4 << 10 };
 /** After reads have had this much of a turn of the event loop, the others wait for the next. */
 const TURN_MS = 5;
 /**
- * The time limit interrupts neither the patching of the commits in flight, nor an instruction that frees a whole table
- * or a long value. So a statement of a transaction may read only this many blocks.
+ * The time limit cannot interrupt an instruction that frees a whole table or a long value. So a statement of a
+ * transaction may read only this many blocks, including those that the commits in flight have patched.
  */
 export const MAX_DRAFT_READS = 256;
 const DRAFT_STREAM = 1;
