@@ -73,6 +73,30 @@ test("lock lagging holder: a replica that cannot execute its own commit gives up
     await Promise.all([failing, queued]);
   }));
 
+for (const { course, hasSlowDisk, minMs, maxMs } of [
+  { course: "stays slow", hasSlowDisk: true, minMs: 9000, maxMs: 10_500 },
+  { course: "is quick again", hasSlowDisk: false, minMs: 0, maxMs: 100 },
+]) {
+  test(`lock slow disk: a holder that has given way, and whose disk ${course}, writes after ${minMs} to ${maxMs} virtual ms`, () =>
+    onCluster(
+      async (follower, leader, cluster) => {
+        await leader.client.execute("CREATE TABLE t (a)");
+        const transaction = await follower.client.begin();
+        const { replica } = cluster.life(follower.id);
+        const report = (name: string, value: unknown) =>
+          Object.defineProperty(replica, name, { value, configurable: true });
+        report("diskWaitMs", 1500);
+        assert.ok((await msOfWrite(cluster, leader)) < 500);
+        report("diskWaitMs", 0);
+        report("hasSlowDisk", hasSlowDisk);
+        await transaction.close();
+        const ms = await msOfWrite(cluster, follower);
+        assert.ok(ms >= minMs && ms <= maxMs, `${ms} ms`);
+      },
+      { busyTimeoutMs: 600_000 },
+    ));
+}
+
 for (const circumstance of ["at once", "with maxAgeMs", "after a restart"]) {
   test(`fence ${circumstance}: an unknown commit that a read has missed never appears`, () =>
     onCluster(

@@ -18,6 +18,7 @@ export interface SomeReplica
     | "diskWaitMs"
     | "explain"
     | "hasMachine"
+    | "hasSlowDisk"
     | "failure"
     | "fenceReason"
     | "firstDiskIds"

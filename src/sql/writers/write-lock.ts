@@ -23,6 +23,8 @@ const MAX_LAG_TO_ASK_MS = 250;
 const MAX_LAG_TO_HOLD_MS = 1000;
 /** The same during a migration, which may be waiting for its own changes to be saved, and fails without the lock. */
 const MAX_LAG_TO_MIGRATE_MS = 5000;
+/** Such a holder asks again after this time even if its disk is still slow, since all disks may be slow. */
+const MAX_BACKOFF_MS = 10_000;
 
 /** What travels with the lock, from one holder to the next. */
 export interface HandedOver {
@@ -70,6 +72,8 @@ export class WriteLock {
   #leaseMs = LEASE_MS;
   /** It has lagged, or was too slow to renew the lock, and has not caught up promptly since. */
   #mustCatchUp = false;
+  /** When this replica last gave the lock up because it was holding the others up. */
+  #heldUpAt = Number.NEGATIVE_INFINITY;
   #isClosed = false;
   /** This replica believes that it has the lock. The leader may have let it expire, so safety never depends on this. */
   isHeld = false;
@@ -158,7 +162,13 @@ export class WriteLock {
 
   get #canWriteNow(): boolean {
     const { isReadable, isTimeReady, lagMs } = this.#replica;
-    return isReadable && isTimeReady && lagMs <= MAX_LAG_TO_ASK_MS;
+    return isReadable && isTimeReady && lagMs <= MAX_LAG_TO_ASK_MS && !this.#isBackingOff;
+  }
+
+  /** A replica whose disk has held the others up would otherwise take the lock back at once, and do so again. */
+  get #isBackingOff(): boolean {
+    const { clock, hasSlowDisk, diskWaitMs } = this.#replica;
+    return (hasSlowDisk || diskWaitMs > MAX_LAG_TO_HOLD_MS) && clock.now() < this.#heldUpAt + MAX_BACKOFF_MS;
   }
 
   get #holdsOthersUp(): boolean {
@@ -202,7 +212,9 @@ export class WriteLock {
     this.isHeld = answer !== Answer.lost;
     this.#isWanted = answer === Answer.wanted;
     const isIdle = this.#users === 0 && (this.#isWanted || !this.#wasUsed);
-    if (isIdle || !this.isHeld || this.#isClosed || this.#holdsOthersUp) this.release();
+    const holdsOthersUp = this.#holdsOthersUp;
+    if (holdsOthersUp) this.#heldUpAt = this.#replica.clock.now();
+    if (isIdle || !this.isHeld || this.#isClosed || holdsOthersUp) this.release();
     this.#wasUsed = false;
     if (!isGrant) return;
     this.grants += 1;
