@@ -73,11 +73,12 @@ test("lock lagging holder: a replica that cannot execute its own commit gives up
     await Promise.all([failing, queued]);
   }));
 
-for (const { course, hasSlowDisk, minMs, maxMs } of [
-  { course: "stays slow", hasSlowDisk: true, minMs: 9000, maxMs: 10_500 },
-  { course: "is quick again", hasSlowDisk: false, minMs: 0, maxMs: 100 },
+for (const { course, hasSlowDisk, otherWrites, minMs, maxMs } of [
+  { course: "its disk stays slow", hasSlowDisk: true, otherWrites: 30, minMs: 9000, maxMs: 10_500 },
+  { course: "its disk is quick again", hasSlowDisk: false, otherWrites: 30, minMs: 0, maxMs: 100 },
+  { course: "nobody else writes", hasSlowDisk: true, otherWrites: 0, minMs: 0, maxMs: 1500 },
 ]) {
-  test(`lock slow disk: a holder that has given way, and whose disk ${course}, writes after ${minMs} to ${maxMs} virtual ms`, () =>
+  test(`lock slow disk: a holder that has given way writes after ${minMs} to ${maxMs} virtual ms if ${course}`, () =>
     onCluster(
       async (follower, leader, cluster) => {
         await leader.client.execute("CREATE TABLE t (a)");
@@ -90,7 +91,12 @@ for (const { course, hasSlowDisk, minMs, maxMs } of [
         report("diskWaitMs", 0);
         report("hasSlowDisk", hasSlowDisk);
         await transaction.close();
-        const ms = await msOfWrite(cluster, follower);
+        const writing = msOfWrite(cluster, follower);
+        for (let i = 0; i < otherWrites; i += 1) {
+          await cluster.sleep(400);
+          await leader.client.execute(INSERT);
+        }
+        const ms = await writing;
         assert.ok(ms >= minMs && ms <= maxMs, `${ms} ms`);
       },
       { busyTimeoutMs: 600_000 },

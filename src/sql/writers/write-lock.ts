@@ -74,6 +74,8 @@ export class WriteLock {
   #mustCatchUp = false;
   /** When this replica last gave the lock up because it was holding the others up. */
   #heldUpAt = Number.NEGATIVE_INFINITY;
+  /** The revision after the last catch-up, and when this replica first saw it. */
+  #lastChange = { revision: 0, seenAt: 0 };
   #isClosed = false;
   /** This replica believes that it has the lock. The leader may have let it expire, so safety never depends on this. */
   isHeld = false;
@@ -168,7 +170,10 @@ export class WriteLock {
   /** A replica whose disk has held the others up would otherwise take the lock back at once, and do so again. */
   get #isBackingOff(): boolean {
     const { clock, hasSlowDisk, diskWaitMs } = this.#replica;
-    return (hasSlowDisk || diskWaitMs > MAX_LAG_TO_HOLD_MS) && clock.now() < this.#heldUpAt + MAX_BACKOFF_MS;
+    // While nobody else writes, it is in nobody's way.
+    const idleAt = Math.max(this.#heldUpAt, this.#lastChange.seenAt) + LEASE_MS;
+    const endsAt = Math.min(idleAt, this.#heldUpAt + MAX_BACKOFF_MS);
+    return (hasSlowDisk || diskWaitMs > MAX_LAG_TO_HOLD_MS) && clock.now() < endsAt;
   }
 
   get #holdsOthersUp(): boolean {
@@ -186,6 +191,8 @@ export class WriteLock {
     const dueAt = clock.now() + LEASE_MS;
     try {
       await replica.catchUp();
+      if (replica.revision !== this.#lastChange.revision)
+        this.#lastChange = { revision: replica.revision, seenAt: clock.now() };
       // While nobody else writes, a slow replica is in nobody's way.
       this.#mustCatchUp = clock.now() > dueAt && replica.revision !== revision;
     } catch (error) {
@@ -213,7 +220,8 @@ export class WriteLock {
     this.#isWanted = answer === Answer.wanted;
     const isIdle = this.#users === 0 && (this.#isWanted || !this.#wasUsed);
     const holdsOthersUp = this.#holdsOthersUp;
-    if (holdsOthersUp) this.#heldUpAt = this.#replica.clock.now();
+    // A grant that is returned at once has held nobody up, and a migration must go on before others overtake it.
+    if (holdsOthersUp && !isGrant && !this.#options.isMigrating()) this.#heldUpAt = this.#replica.clock.now();
     if (isIdle || !this.isHeld || this.#isClosed || holdsOthersUp) this.release();
     this.#wasUsed = false;
     if (!isGrant) return;
