@@ -179,7 +179,7 @@ scene("a column named end does not send its transaction to a worker", async (own
   assert.deepEqual(inWorkers, []);
 });
 
-scene("B6 crossing: a client that leaves just as it is answered holds nobody up", async (own, _, cluster) => {
+scene("B6 crossing: a client that leaves just as it is answered blocks no writer", async (own, _, cluster) => {
   const transaction = await own.client.begin();
   const leaving = new AbortController();
   own.program.quickReads.observations.noteResult = () => leaving.abort();
@@ -203,7 +203,7 @@ scene("a synchronous write does not wait for a transaction in its own thread, wh
 });
 
 scene(
-  "B6 gone: a client that leaves while it waits for its turn holds nobody up",
+  "B6 gone: a client that leaves while it waits for its turn blocks no writer",
   async (own, other, cluster) => {
     const holder = await beginWith(other, INSERT);
     const leaving = new AbortController();

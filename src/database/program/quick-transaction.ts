@@ -23,7 +23,7 @@ const OF_ROWS = ["SELECT", "VALUES", "WITH", "INSERT", "REPLACE", "UPDATE", "DEL
 const MAX_RECORDED_BYTES = 256 << 10;
 /** Each statement counts as this much on top of its size and its rows. */
 const STATEMENT_BYTES = 256;
-/** The session hears of a statement within this time, so a short transaction sends no further message. */
+/** The session is told of a statement after at most this delay, so a shorter transaction sends no such message. */
 export const NOTE_MS = 10;
 /** It passes through the `Stream`, and ends its work on the request. */
 const HAND_BACK = new Error("the replica's thread has to answer this request");

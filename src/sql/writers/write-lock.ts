@@ -170,7 +170,7 @@ export class WriteLock {
   /** A replica whose disk has held the others up would otherwise take the lock back at once, and do so again. */
   get #isBackingOff(): boolean {
     const { clock, hasSlowDisk, diskWaitMs } = this.#replica;
-    // While nobody else writes, it is in nobody's way.
+    // The backoff ends early if no other replica writes, since it then helps nobody.
     const idleAt = Math.max(this.#heldUpAt, this.#lastChange.seenAt) + LEASE_MS;
     const endsAt = Math.min(idleAt, this.#heldUpAt + MAX_BACKOFF_MS);
     return (hasSlowDisk || diskWaitMs > MAX_LAG_TO_HOLD_MS) && clock.now() < endsAt;
@@ -193,7 +193,7 @@ export class WriteLock {
       await replica.catchUp();
       if (replica.revision !== this.#lastChange.revision)
         this.#lastChange = { revision: replica.revision, seenAt: clock.now() };
-      // While nobody else writes, a slow replica is in nobody's way.
+      // A slow replica may still ask if no other replica has written meanwhile, since it then delays nobody.
       this.#mustCatchUp = clock.now() > dueAt && replica.revision !== revision;
     } catch (error) {
       if (!isBusy(error)) throw error;
@@ -220,7 +220,7 @@ export class WriteLock {
     this.#isWanted = answer === Answer.wanted;
     const isIdle = this.#users === 0 && (this.#isWanted || !this.#wasUsed);
     const holdsOthersUp = this.#holdsOthersUp;
-    // A grant that is returned at once has held nobody up, and a migration must go on before others overtake it.
+    // A grant that is returned at once has delayed nobody, and a migration must go on before others overtake it.
     if (holdsOthersUp && !isGrant && !this.#options.isMigrating()) this.#heldUpAt = this.#replica.clock.now();
     if (isIdle || !this.isHeld || this.#isClosed || holdsOthersUp) this.release();
     this.#wasUsed = false;
