@@ -73,25 +73,35 @@ test("lock lagging holder: a replica that cannot execute its own commit gives up
     await Promise.all([failing, queued]);
   }));
 
-for (const { course, hasSlowDisk, otherWrites, minMs, maxMs } of [
-  { course: "its disk stays slow", hasSlowDisk: true, otherWrites: 30, minMs: 9000, maxMs: 10_500 },
-  { course: "its disk is quick again", hasSlowDisk: false, otherWrites: 30, minMs: 0, maxMs: 100 },
-  { course: "nobody else writes", hasSlowDisk: true, otherWrites: 0, minMs: 0, maxMs: 1500 },
+function reportDiskWait(cluster: PageCluster, { id }: SqlReplica, ms: number): void {
+  Object.defineProperty(cluster.life(id).replica, "diskWaitMs", { value: ms, configurable: true });
+}
+
+function reportSlowDisks(cluster: PageCluster, { id }: SqlReplica, slowIds: readonly number[]): void {
+  const { replica } = cluster.life(id);
+  const status = replica.status.bind(replica);
+  const ailingVoters = slowIds.map((slowId) => ({ id: slowId, ailment: "slowDisk" as const }));
+  replica.status = () => ({ ...status(), ailingVoters });
+}
+
+for (const { course, slowDisks = "own", otherWrites = 30, restMs = 0, minMs = 0, maxMs } of [
+  { course: "its disk stays slow", minMs: 9000, maxMs: 10_500 },
+  { course: "it has first rested for two seconds", restMs: 2000, minMs: 7000, maxMs: 8500 },
+  { course: "its disk is quick again", slowDisks: "none", maxMs: 100 },
+  { course: "all disks are slow", slowDisks: "all", maxMs: 100 },
+  { course: "nobody else writes", otherWrites: 0, maxMs: 1500 },
 ]) {
   test(`lock slow disk: a holder that has given way writes after ${minMs} to ${maxMs} virtual ms if ${course}`, () =>
     onCluster(
       async (follower, leader, cluster) => {
         await leader.client.execute("CREATE TABLE t (a)");
         const transaction = await follower.client.begin();
-        const { replica } = cluster.life(follower.id);
-        const report = (name: string, value: unknown) =>
-          Object.defineProperty(replica, name, { value, configurable: true });
-        report("diskWaitMs", 1500);
+        reportDiskWait(cluster, follower, 1500);
         assert.ok((await msOfWrite(cluster, leader)) < 500);
-        report("diskWaitMs", 0);
-        report("hasSlowDisk", hasSlowDisk);
+        reportDiskWait(cluster, follower, 0);
+        reportSlowDisks(cluster, follower, { none: [], own: [follower.id], all: cluster.ids }[slowDisks]!);
         await transaction.close();
-        const writing = msOfWrite(cluster, follower);
+        const writing = cluster.sleep(restMs).then(() => msOfWrite(cluster, follower));
         for (let i = 0; i < otherWrites; i += 1) {
           await cluster.sleep(400);
           await leader.client.execute(INSERT);
@@ -102,6 +112,28 @@ for (const { course, hasSlowDisk, otherWrites, minMs, maxMs } of [
       { busyTimeoutMs: 600_000 },
     ));
 }
+
+test("lock hung disks: replicas that must each return the lock at once do not flood the leader", () =>
+  onCluster(async (follower, leader, cluster, replicaOf) => {
+    await leader.client.execute("CREATE TABLE t (a)");
+    const followers = cluster.ids.filter((id) => id !== leader.id).map(replicaOf);
+    const { replica } = cluster.life(follower.id);
+    const askLeader = replica.askLeader.bind(replica);
+    let questions = 0;
+    replica.askLeader = (...question) => {
+      questions += 1;
+      return askLeader(...question);
+    };
+    const transaction = await leader.client.begin();
+    for (const each of followers) reportDiskWait(cluster, each, 1500);
+    const writes = followers.map(({ client }) => client.execute(INSERT));
+    await cluster.sleep(50);
+    await transaction.close();
+    await cluster.sleep(500);
+    assert.ok(questions < 60, `${questions} questions`);
+    for (const each of followers) reportDiskWait(cluster, each, 0);
+    await Promise.all(writes);
+  }));
 
 for (const circumstance of ["at once", "with maxAgeMs", "after a restart"]) {
   test(`fence ${circumstance}: an unknown commit that a read has missed never appears`, () =>

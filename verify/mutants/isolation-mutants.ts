@@ -81,8 +81,16 @@ const OF_DATABASE: readonly Mutant[] = [
     name: "lock slow disk",
     what: "a replica whose disk has held the others up takes the lock back at once",
     file: "src/sql/writers/write-lock.ts",
-    find: " && !this.#isBackingOff",
+    find: " && !this.#isBackingOff()",
     replace: "",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
+  },
+  {
+    name: "lock hung disks",
+    what: "a replica that has returned the lock at once asks for it again without a pause",
+    file: "src/sql/writers/write-lock.ts",
+    find: "!this.isHeld && this.#holdsOthersUp",
+    replace: "false",
     caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {

@@ -264,11 +264,6 @@ export class Replica<C, R, Q, A> {
     return this.#running?.diskWaitMs ?? 0;
   }
 
-  /** Whether the disk of the log has been slow for some seconds (E9). */
-  get hasSlowDisk(): boolean {
-    return this.#running?.hasSlowDisk ?? false;
-  }
-
   get commandTimes(): CallTotals {
     return this.#proposals.times;
   }

@@ -18,7 +18,6 @@ export interface SomeReplica
     | "diskWaitMs"
     | "explain"
     | "hasMachine"
-    | "hasSlowDisk"
     | "failure"
     | "fenceReason"
     | "firstDiskIds"

@@ -3,7 +3,7 @@
 
 import { inTime } from "../../base/wait.js";
 import { isBusy } from "../../library/for-products/errors.js";
-import { pause, waitUntil } from "../../library/for-products/replicas.js";
+import { pause, waitUntil, wouldHandBack } from "../../library/for-products/replicas.js";
 import { Answer, encodeLockRequest, Wish } from "./lock-keeper.js";
 import type { SomeReplica } from "./some-replica.js";
 import { SqlTopic } from "./topics.js";
@@ -23,7 +23,7 @@ const MAX_LAG_TO_ASK_MS = 250;
 const MAX_LAG_TO_HOLD_MS = 1000;
 /** The same during a migration, which may be waiting for its own changes to be saved, and fails without the lock. */
 const MAX_LAG_TO_MIGRATE_MS = 5000;
-/** Such a holder asks again after this time even if its disk is still slow, since all disks may be slow. */
+/** Such a holder asks again after this time even if its disk is still slow, so that its own writers do not starve. */
 const MAX_BACKOFF_MS = 10_000;
 
 /** What travels with the lock, from one holder to the next. */
@@ -74,7 +74,7 @@ export class WriteLock {
   #mustCatchUp = false;
   /** When this replica last gave the lock up because it was holding the others up. */
   #heldUpAt = Number.NEGATIVE_INFINITY;
-  /** The revision after the last catch-up, and when this replica first saw it. */
+  /** The latest revision that a backoff has seen, and when it first saw it. */
   #lastChange = { revision: 0, seenAt: 0 };
   #isClosed = false;
   /** This replica believes that it has the lock. The leader may have let it expire, so safety never depends on this. */
@@ -155,6 +155,8 @@ export class WriteLock {
       // The answer to `keep` may come after a release.
       if (answer !== null && (wish === Wish.acquire || this.isHeld)) this.#onAnswer(answer);
       if (wish === Wish.acquire && this.#chain !== undefined) await this.#untilRenewalIsDue();
+      // If all disks hang, the replicas would otherwise pass the lock around as fast as the network allows.
+      if (!this.isHeld && this.#holdsOthersUp) await pause(replica, RETRY_MS);
       if (answer !== null) continue;
       if (this.#users === 0) this.isHeld = false;
       await waitUntil(replica, () => replica.leader !== leader, { at: replica.clock.now() + RETRY_MS });
@@ -164,16 +166,21 @@ export class WriteLock {
 
   get #canWriteNow(): boolean {
     const { isReadable, isTimeReady, lagMs } = this.#replica;
-    return isReadable && isTimeReady && lagMs <= MAX_LAG_TO_ASK_MS && !this.#isBackingOff;
+    return isReadable && isTimeReady && lagMs <= MAX_LAG_TO_ASK_MS && !this.#isBackingOff();
   }
 
-  /** A replica whose disk has held the others up would otherwise take the lock back at once, and do so again. */
-  get #isBackingOff(): boolean {
-    const { clock, hasSlowDisk, diskWaitMs } = this.#replica;
-    // The backoff ends early if no other replica writes, since it then helps nobody.
-    const idleAt = Math.max(this.#heldUpAt, this.#lastChange.seenAt) + LEASE_MS;
-    const endsAt = Math.min(idleAt, this.#heldUpAt + MAX_BACKOFF_MS);
-    return (hasSlowDisk || diskWaitMs > MAX_LAG_TO_HOLD_MS) && clock.now() < endsAt;
+  /**
+   * A replica whose disk has held the others up would otherwise take the lock back at once, and do so again. It need not
+   * wait if no other replica writes, or if the leader's disk is slow too.
+   */
+  #isBackingOff(): boolean {
+    const replica = this.#replica;
+    const { revision } = replica;
+    const now = replica.clock.now();
+    if (now >= this.#heldUpAt + MAX_BACKOFF_MS) return false;
+    if (revision !== this.#lastChange.revision) this.#lastChange = { revision, seenAt: now };
+    const othersWrite = now < Math.max(this.#heldUpAt, this.#lastChange.seenAt) + LEASE_MS;
+    return othersWrite && wouldHandBack(replica.status(), replica.options.id);
   }
 
   get #holdsOthersUp(): boolean {
@@ -191,8 +198,6 @@ export class WriteLock {
     const dueAt = clock.now() + LEASE_MS;
     try {
       await replica.catchUp();
-      if (replica.revision !== this.#lastChange.revision)
-        this.#lastChange = { revision: replica.revision, seenAt: clock.now() };
       // A slow replica may still ask if no other replica has written meanwhile, since it then delays nobody.
       this.#mustCatchUp = clock.now() > dueAt && replica.revision !== revision;
     } catch (error) {

@@ -732,10 +732,6 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.leader === 0 ? null : this.lag.reason;
   }
 
-  get hasSlowDisk(): boolean {
-    return this.#health.hasSlowDisk;
-  }
-
   get diskWaitMs(): number {
     return this.#health.diskWaitMs;
   }

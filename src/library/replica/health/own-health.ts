@@ -31,10 +31,6 @@ export class OwnHealthWatch {
     return canVoteWith(this.#health.ailment);
   }
 
-  get hasSlowDisk(): boolean {
-    return this.#disk.isSlow;
-  }
-
   get diskWaitMs(): number {
     return this.#disk.waitMs;
   }
