@@ -113,6 +113,22 @@ for (const { course, slowDisks = "own", otherWrites = 30, restMs = 0, minMs = 0,
     ));
 }
 
+for (const { disks, minMs, maxMs } of [
+  { disks: "only its own disk is", minMs: 1000, maxMs: 1500 },
+  { disks: "all disks are", minMs: 4000, maxMs: 5500 },
+]) {
+  test(`lock slow holder: a long transaction delays the others for ${minMs} to ${maxMs} virtual ms if ${disks} slow`, () =>
+    onCluster(async (follower, leader, cluster) => {
+      await leader.client.execute("CREATE TABLE t (a)");
+      reportSlowDisks(cluster, follower, disks === "all disks are" ? cluster.ids : [follower.id]);
+      const transaction = await follower.client.begin();
+      await cluster.sleep(600);
+      const ms = await msOfWrite(cluster, leader);
+      assert.ok(ms >= minMs && ms <= maxMs, `${ms} ms`);
+      await transaction.close();
+    }));
+}
+
 test("lock hung disks: replicas that must each return the lock at once do not flood the leader", () =>
   onCluster(async (follower, leader, cluster, replicaOf) => {
     await leader.client.execute("CREATE TABLE t (a)");

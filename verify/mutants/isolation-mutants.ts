@@ -86,6 +86,14 @@ const OF_DATABASE: readonly Mutant[] = [
     caughtBy: { tests: "src/database/sick-replicas.test.ts" },
   },
   {
+    name: "lock slow holder",
+    what: "a holder with a slow disk keeps the lock, unless a single write takes a second",
+    file: "src/sql/writers/write-lock.ts",
+    find: "clock.now() - this.#wantedSince > maxMs",
+    replace: "false",
+    caughtBy: { tests: "src/database/sick-replicas.test.ts" },
+  },
+  {
     name: "lock hung disks",
     what: "a replica that has returned the lock at once asks for it again without a pause",
     file: "src/sql/writers/write-lock.ts",

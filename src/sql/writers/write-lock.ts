@@ -60,6 +60,8 @@ export class WriteLock {
   #wasUsed = false;
   /** The leader's last answer said that another replica waits for the lock, or is likely to ask for it soon. */
   #isWanted = false;
+  /** When an answer about the present grant first said so. */
+  #wantedSince = 0;
   /** It is true while the loop of `#keepAsking` runs. There is never more than one. */
   #isAsking = false;
   /** This replica's share of time counts from this moment, when the latest grant arrived. */
@@ -180,15 +182,22 @@ export class WriteLock {
     if (now >= this.#heldUpAt + MAX_BACKOFF_MS) return false;
     if (revision !== this.#lastChange.revision) this.#lastChange = { revision, seenAt: now };
     const othersWrite = now < Math.max(this.#heldUpAt, this.#lastChange.seenAt) + LEASE_MS;
-    return othersWrite && wouldHandBack(replica.status(), replica.options.id);
+    return othersWrite && this.#hasSlowerDiskThanLeader;
+  }
+
+  get #hasSlowerDiskThanLeader(): boolean {
+    return wouldHandBack(this.#replica.status(), this.#replica.options.id);
   }
 
   get #holdsOthersUp(): boolean {
-    const { lagMs, diskWaitMs, lackOfSpace } = this.#replica;
-    // If the holder's disk hangs, its lag stays 0: no other replica can write, so it has nothing to execute.
-    const delayMs = Math.max(lagMs, diskWaitMs);
+    if (!this.#isWanted) return false;
+    const { clock, lagMs, diskWaitMs, lackOfSpace } = this.#replica;
     const isMigrating = this.#options.isMigrating() && lackOfSpace === null;
-    return this.#isWanted && delayMs > (isMigrating ? MAX_LAG_TO_MIGRATE_MS : MAX_LAG_TO_HOLD_MS);
+    const maxMs = isMigrating ? MAX_LAG_TO_MIGRATE_MS : MAX_LAG_TO_HOLD_MS;
+    // If the holder's disk hangs, its lag stays 0: no other replica can write, so it has nothing to execute.
+    if (Math.max(lagMs, diskWaitMs) > maxMs) return true;
+    // One commit can wait for a slow disk several times, and each time for less than the limit.
+    return this.isHeld && clock.now() - this.#wantedSince > maxMs && this.#hasSlowerDiskThanLeader;
   }
 
   /** On a congested link, a replica does not even hear how far it is behind. But then this takes long. */
@@ -222,6 +231,7 @@ export class WriteLock {
     if (isGrant) this.#chain?.receive(bytes.subarray(1));
     this.#mustCatchUp = this.isHeld && answer === Answer.lost;
     this.isHeld = answer !== Answer.lost;
+    if (isGrant || !this.#isWanted) this.#wantedSince = this.#replica.clock.now();
     this.#isWanted = answer === Answer.wanted;
     const isIdle = this.#users === 0 && (this.#isWanted || !this.#wasUsed);
     const holdsOthersUp = this.#holdsOthersUp;

@@ -19,6 +19,8 @@ import { SyncStream } from "./sync-stream.js";
 const DURATION_MS = 9000;
 /** A follower costs the others at most two seconds, once. */
 const MAX_STALLED_MS = 2000;
+/** The verdict on a slow disk takes over four election timeouts (E9), and the lock's next answer may take 250 ms more. */
+const MAX_STALLED_BY_SLOW_DISK_MS = 3000;
 /** A leader must be replaced first, and a thin link delays even that. */
 const MAX_STALLED_BY_LEADER_MS = 6000;
 /** A replica on a thin link may write, and even lead, while that link keeps up. Calls are then slow, but steady. */
@@ -132,11 +134,13 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
     for (; !isOver; await world.sleep(200)) await write(id);
   };
   const staysLeader = id === world.leader && world.holders.length < world.ids.length;
+  const isSlowDisk = fault === "a minority's disks stay a hundred times slower";
+  const byFollowerMs = isSlowDisk ? MAX_STALLED_BY_SLOW_DISK_MS : MAX_STALLED_MS;
   const checkServes = () =>
     checkMajorityServes({
       fault,
       durationMs: DURATION_MS,
-      maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : MAX_STALLED_MS,
+      maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : byFollowerMs,
       ...(fault === "a minority's links stay thin" && (staysLeader ? THIN_LEADER_WITH_WITNESS : THIN_LINK)),
       callers: world.holders.filter((each) => each !== id).map((healthy) => () => write(healthy)),
       now: () => world.time.now(),
