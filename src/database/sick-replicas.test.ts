@@ -108,6 +108,8 @@ for (const { course, slowDisks = "own", otherWrites = 30, restMs = 0, minMs = 0,
         }
         const ms = await writing;
         assert.ok(ms >= minMs && ms <= maxMs, `${ms} ms`);
+        await cluster.sleep(600);
+        assert.ok((await msOfWrite(cluster, follower)) < 100, "the backoff has begun again");
       },
       { busyTimeoutMs: 600_000 },
     ));
@@ -128,6 +130,20 @@ for (const { disks, minMs, maxMs } of [
       await transaction.close();
     }));
 }
+
+test("a long migration keeps the lock although its disk is slow", () =>
+  onCluster(async (follower, leader, cluster) => {
+    await leader.client.execute("CREATE TABLE t (a)");
+    reportSlowDisks(cluster, follower, [follower.id]);
+    const migration = follower.exclusively(async (client) => {
+      await client.execute(INSERT);
+      await cluster.sleep(7000);
+      await client.execute(INSERT);
+    });
+    await cluster.sleep(100);
+    const [ms] = await Promise.all([msOfWrite(cluster, leader), migration]);
+    assert.ok(ms > 6500, `${ms} ms`);
+  }));
 
 test("lock hung disks: replicas that must each return the lock at once do not flood the leader", () =>
   onCluster(async (follower, leader, cluster, replicaOf) => {

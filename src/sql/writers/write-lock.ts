@@ -23,7 +23,7 @@ const MAX_LAG_TO_ASK_MS = 250;
 const MAX_LAG_TO_HOLD_MS = 1000;
 /** The same during a migration, which may be waiting for its own changes to be saved, and fails without the lock. */
 const MAX_LAG_TO_MIGRATE_MS = 5000;
-/** Such a holder asks again after this time even if its disk is still slow, so that its own writers do not starve. */
+/** Such a holder asks again after this time even if its disk is still slow, so that its own writers get a turn. */
 const MAX_BACKOFF_MS = 10_000;
 
 /** What travels with the lock, from one holder to the next. */
@@ -74,7 +74,7 @@ export class WriteLock {
   #leaseMs = LEASE_MS;
   /** It has lagged, or was too slow to renew the lock, and has not caught up promptly since. */
   #mustCatchUp = false;
-  /** When this replica last gave the lock up because it was holding the others up. */
+  /** When this replica gave the lock up because it was holding the others up. The next grant resets it. */
   #heldUpAt = Number.NEGATIVE_INFINITY;
   /** The latest revision that a backoff has seen, and when it first saw it. */
   #lastChange = { revision: 0, seenAt: 0 };
@@ -196,8 +196,10 @@ export class WriteLock {
     const maxMs = isMigrating ? MAX_LAG_TO_MIGRATE_MS : MAX_LAG_TO_HOLD_MS;
     // If the holder's disk hangs, its lag stays 0: no other replica can write, so it has nothing to execute.
     if (Math.max(lagMs, diskWaitMs) > maxMs) return true;
+    // A migration that makes progress would be left half done.
+    if (isMigrating || !this.isHeld) return false;
     // One commit can wait for a slow disk several times, and each time for less than the limit.
-    return this.isHeld && clock.now() - this.#wantedSince > maxMs && this.#hasSlowerDiskThanLeader;
+    return clock.now() - this.#wantedSince > maxMs && this.#hasSlowerDiskThanLeader;
   }
 
   /** On a congested link, a replica does not even hear how far it is behind. But then this takes long. */
@@ -240,6 +242,7 @@ export class WriteLock {
     if (isIdle || !this.isHeld || this.#isClosed || holdsOthersUp) this.release();
     this.#wasUsed = false;
     if (!isGrant) return;
+    this.#heldUpAt = Number.NEGATIVE_INFINITY;
     this.grants += 1;
     this.#grantedAt = this.#replica.clock.now();
     this.#replica.waiters.wake();
