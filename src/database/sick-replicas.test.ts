@@ -137,7 +137,10 @@ test("a long migration keeps the lock although its disk is slow", () =>
     reportSlowDisks(cluster, follower, [follower.id]);
     const migration = follower.exclusively(async (client) => {
       await client.execute(INSERT);
+      const { lock } = follower.sessions.context.gate;
+      const { grants } = lock;
       await cluster.sleep(7000);
+      assert.equal(lock.grants, grants);
       await client.execute(INSERT);
     });
     await cluster.sleep(100);
