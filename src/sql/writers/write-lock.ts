@@ -172,8 +172,8 @@ export class WriteLock {
   }
 
   /**
-   * A replica whose disk has held the others up would otherwise take the lock back at once, and do so again. It need not
-   * wait if no other replica writes, or if the leader's disk is slow too.
+   * A replica whose disk has held the others up would otherwise take the lock back at once, and do so again. It need
+   * not wait if no other replica writes, or if the leader's disk is slow too.
    */
   #isBackingOff(): boolean {
     const replica = this.#replica;

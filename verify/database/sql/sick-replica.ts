@@ -19,7 +19,7 @@ import { SyncStream } from "./sync-stream.js";
 const DURATION_MS = 9000;
 /** A follower costs the others at most two seconds, once. */
 const MAX_STALLED_MS = 2000;
-/** The verdict on a slow disk takes over four election timeouts (E9), and the lock's next answer may take 250 ms more. */
+/** A disk counts as slow after four election timeouts (E9), and the lock's next answer may take 250 ms more. */
 const MAX_STALLED_BY_SLOW_DISK_MS = 3000;
 /** A leader must be replaced first, and a thin link delays even that. */
 const MAX_STALLED_BY_LEADER_MS = 6000;
