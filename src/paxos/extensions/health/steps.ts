@@ -43,5 +43,8 @@ function soundQuorum(p: PaxosState, now: number): ReplicaId[] {
   if (now - p.health.ailingSince < REPORT_DELAY * p.electionMs) return [];
   const { own } = p.flows;
   if (own.age(now) > MAX_WRITE * p.electionMs) return quorumWithSlot(p, own.parcels[0]!.slot, now);
+  // A long value reaches the others late, so they may still be writing it, and have yet to find their disks slow.
+  for (const { slot, proposedAt } of p.proposer.inFlight.values())
+    if (now - proposedAt > MAX_WRITE * p.electionMs) return quorumWithSlot(p, slot, now);
   return quorumWithReports(p, now);
 }
