@@ -48,7 +48,7 @@ export class RemoteService {
     const trying = read === null ? this.#quickTransactions?.attempt(method, path, body, gone) : null;
     const { answer, handback } = trying ? await trying : {};
     if (answer !== undefined) {
-      // The client has left while the answer was on its way, so nobody else would end the transaction.
+      // The client disconnected while the answer was in flight, so its transaction must be rolled back here.
       if (gone?.aborted) this.closeStream(answer.pipeline!.baton);
       return answer;
     }
@@ -90,7 +90,7 @@ export class RemoteService {
   async #forward(id: number, call: HttpCall, gone: CancelSignal | undefined): Promise<HttpAnswer> {
     const { port } = this.#replica;
     const { status, body, baton, pipeline: sent } = await port.ask("answer", id, call);
-    // The client has left while the answer was on its way, so nobody else would end the transaction.
+    // The client disconnected while the answer was in flight, so its transaction must be rolled back here.
     if (gone?.aborted && baton !== null) this.closeStream(baton);
     if (sent === undefined) return { status, body: body! };
     const pipeline = decodePipeline(sent);

@@ -60,7 +60,7 @@ export class WriteLock {
   #wasUsed = false;
   /** The leader's last answer said that another replica waits for the lock, or is likely to ask for it soon. */
   #isWanted = false;
-  /** When an answer about the present grant first said so. */
+  /** When this replica learned, during the present grant, that another one wants the lock. */
   #wantedSince = 0;
   /** It is true while the loop of `#keepAsking` runs. There is never more than one. */
   #isAsking = false;
@@ -209,7 +209,7 @@ export class WriteLock {
     const dueAt = clock.now() + LEASE_MS;
     try {
       await replica.catchUp();
-      // A slow replica may still ask if no other replica has written meanwhile, since it then delays nobody.
+      // A slow catch-up matters only if other replicas are writing.
       this.#mustCatchUp = clock.now() > dueAt && replica.revision !== revision;
     } catch (error) {
       if (!isBusy(error)) throw error;
@@ -237,7 +237,7 @@ export class WriteLock {
     this.#isWanted = answer === Answer.wanted;
     const isIdle = this.#users === 0 && (this.#isWanted || !this.#wasUsed);
     const holdsOthersUp = this.#holdsOthersUp;
-    // A grant that is returned at once has delayed nobody, and a migration must go on before others overtake it.
+    // There is no backoff after a grant that is returned at once, or in a migration, which others could overtake.
     if (holdsOthersUp && !isGrant && !this.#options.isMigrating()) this.#heldUpAt = this.#replica.clock.now();
     if (isIdle || !this.isHeld || this.#isClosed || holdsOthersUp) this.release();
     this.#wasUsed = false;

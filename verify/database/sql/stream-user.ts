@@ -85,7 +85,7 @@ export class StreamUser {
     await this.#unjudged({ type: "close" });
   }
 
-  /** Runs one transaction on a new stream, as an ORM does. Any statement may be one that needs a worker. */
+  /** Runs one transaction on a new stream, as an ORM does. Any of its statements may need a worker. */
   async useForTransaction(): Promise<void> {
     const { dice, statements } = this.#stage;
     const draws = {

@@ -43,7 +43,7 @@ function wouldDelayReads(p: PaxosState): boolean {
 }
 
 /**
- * A read must rule out that a value was chosen at another ballot in the slot after the last one that was sent (R9).
+ * A read is safe only if no other ballot can have decided the slot that follows the last one sent (R9).
  * The current voters confirm the read, so they must be the voters of `slot`: that rules out a higher ballot. The
  * promises must cover `slot`: that rules out a lower one.
  */
