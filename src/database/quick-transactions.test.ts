@@ -179,19 +179,22 @@ scene("a column named end does not send its transaction to a worker", async (own
   assert.deepEqual(inWorkers, []);
 });
 
-scene("B6 crossing: a client that leaves just as it is answered blocks no writer", async (own, _, cluster) => {
-  const transaction = await own.client.begin();
-  const leaving = new AbortController();
-  own.program.quickReads.observations.noteResult = () => leaving.abort();
-  const requests = [{ type: "execute", stmt: { sql: INSERT } }];
-  await own.client.send(
-    "/v2/pipeline",
-    JSON.stringify({ baton: transaction.baton, requests }),
-    leaving.signal,
-  );
-  await cluster.sleep(100);
-  assert.deepEqual(own.sessions.context.openWork.list(), []);
-});
+scene(
+  "B6 crossing: a client that leaves just as it is answered blocks no writer",
+  async (own, _, cluster) => {
+    const transaction = await own.client.begin();
+    const leaving = new AbortController();
+    own.program.quickReads.observations.noteResult = () => leaving.abort();
+    const requests = [{ type: "execute", stmt: { sql: INSERT } }];
+    await own.client.send(
+      "/v2/pipeline",
+      JSON.stringify({ baton: transaction.baton, requests }),
+      leaving.signal,
+    );
+    await cluster.sleep(100);
+    assert.deepEqual(own.sessions.context.openWork.list(), []);
+  },
+);
 
 scene("a synchronous write does not wait for a transaction in its own thread, which goes on", async (own) => {
   const session = new SimulatedSync(own.program, own.threads, TIMEOUTS).connect(3000);
