@@ -26,4 +26,4 @@ export { listenAt } from "../node/network/listen.js";
 export { checkToken, fingerprintOf, hasToken } from "../node/network/tokens.js";
 export { NodeClock } from "../node/node-clock.js";
 export { parseAddress, shown } from "../node/option-values.js";
-export { randomHex } from "../node/random-hex.js";
+export { fillRandom, randomHex } from "../node/random-hex.js";

@@ -1,17 +1,28 @@
-// Random bytes from the system as hex digits, for disk ids, run numbers and seeds.
+// Random bytes from the system, for disk ids, run numbers and seeds.
 import { randomBytes } from "node:crypto";
 
-/** Every commit takes a few bytes, and asking the system costs as much for a few as for many. */
+/** Every commit and statement takes a few bytes, and asking the system costs as much for a few as for many. */
 const POOL_BYTES = 1024;
 
 let pool = Buffer.alloc(0);
 let used = 0;
 
 export function randomHex(bytes: number): string {
+  const start = take(bytes);
+  return pool.toString("hex", start, start + bytes);
+}
+
+export function fillRandom(bytes: Uint8Array): void {
+  const start = take(bytes.length);
+  for (let i = 0; i < bytes.length; i += 1) bytes[i] = pool[start + i]!;
+}
+
+/** Returns the offset in `pool` of bytes that nobody has used. It may replace the pool. */
+function take(bytes: number): number {
   if (used + bytes > pool.length) {
     pool = randomBytes(Math.max(POOL_BYTES, bytes));
     used = 0;
   }
   used += bytes;
-  return pool.toString("hex", used - bytes, used);
+  return used - bytes;
 }
