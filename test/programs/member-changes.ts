@@ -30,9 +30,14 @@ export async function replaceMember(cluster: RealCluster, i: number): Promise<vo
   await destroy(cluster, i);
   const endpoints = `--endpoints=${cluster.endpoint(besides(i))}`;
   const command = startSynod([endpoints, "--command-timeout=60s", "member", "replace", id]);
-  await command.line(/will replace/);
-  await join(cluster, i);
-  await command.succeeded();
+  try {
+    await command.line(/will replace/);
+    await join(cluster, i);
+    await command.succeeded();
+  } finally {
+    // After a failure it would wait for the new member forever, and keep the whole run from ending.
+    await command.stop();
+  }
 }
 
 async function destroy(cluster: RealCluster, i: number): Promise<void> {
