@@ -83,6 +83,14 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     caughtBy: { search: "server", check: "watchSeesLaterWrites" },
   },
   {
+    name: "M84 slow slot",
+    what: "a new watch that catches up within a slow slot misses a put of that slot",
+    file: "src/server/etcd/services/watch-starts.ts",
+    find: "await this.#untilWritesAreKnown(signal);",
+    replace: "",
+    caughtBy: { search: "server", check: "watchSeesLaterWrites" },
+  },
+  {
     name: "M84 watch",
     what: "a watch goes on after its right was revoked",
     file: "src/server/etcd/services/watch-stream.ts",

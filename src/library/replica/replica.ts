@@ -731,6 +731,11 @@ export class Replica<C, R, Q, A> {
     return this.#execution?.appliedUpTo ?? 0;
   }
 
+  /** One more than `appliedUpTo` while a slow slot pauses, and otherwise the same. */
+  get begunUpTo(): number {
+    return this.#execution?.begunUpTo ?? 0;
+  }
+
   /** Grows whenever the state here may have changed. */
   get revision(): number {
     return this.#execution?.revision ?? 0;

@@ -3,6 +3,7 @@
 import type { CancelSignal } from "../../../base/cancel.js";
 import { inTime } from "../../../base/wait.js";
 import { Unavailable } from "../../../library/for-products/errors.js";
+import { pause, waitUntil } from "../../../library/for-products/replicas.js";
 import { needsOf } from "../../kv/requests/authorize.js";
 import { type Bounds, overlap } from "../../kv/state/bounds.js";
 import type { KvCommand } from "../../kv/state/commands.js";
@@ -38,10 +39,21 @@ export class WatchStarts {
     this.#starting.add(starting);
     try {
       const caughtUp = await this.catchUp(signal);
+      await this.#untilWritesAreKnown(signal);
       return Math.max(arrival, Math.min(caughtUp, starting.latest));
     } finally {
       this.#starting.delete(starting);
     }
+  }
+
+  /** A read can see the first commands of a slow slot, but `written` hears of them only when that slot has ended. */
+  async #untilWritesAreKnown(signal: CancelSignal): Promise<void> {
+    const { replica } = this.#options;
+    const slot = replica.begunUpTo;
+    if (replica.appliedUpTo >= slot) return;
+    await waitUntil(replica, () => replica.appliedUpTo >= slot, { signal });
+    // The results pass through several promises on their way here.
+    await pause(replica, 0, signal);
   }
 
   /** A write that this member has proposed has ended at this revision; 0: its outcome is unknown. */
