@@ -88,7 +88,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-starts.ts",
     find: "await this.#untilWritesAreKnown(signal);",
     replace: "",
-    caughtBy: { search: "server", check: "watchSeesLaterWrites" },
+    caughtBy: { tests: "verify/server/run.search.test.ts" },
   },
   {
     name: "M84 watch",
