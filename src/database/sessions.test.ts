@@ -523,6 +523,30 @@ test("exclusive work that fails ends the calls that it has left running", () =>
     await client.execute(TABLE);
   }));
 
+test("exclusive work that ends before the result of its applied write has come is not run again", () =>
+  onCluster(async ({ client, exclusively, sessions }, _other, cluster) => {
+    await client.execute(TABLE);
+    const { pages } = sessions.context;
+    const commit = pages.commit.bind(pages);
+    let onApplied = () => {};
+    // A slow slot holds its results back like this.
+    pages.commit = async (proposal) => {
+      const outcome = await commit(proposal);
+      onApplied();
+      await cluster.sleep(100);
+      return outcome;
+    };
+    const work = exclusively(async (shared) => {
+      const applied = new Promise<void>((resolve) => {
+        onApplied = resolve;
+      });
+      await Promise.race([shared.execute("INSERT INTO t VALUES (1)"), applied]);
+      throw new Error("given up");
+    });
+    await assert.rejects(work, /given up/);
+    assert.deepEqual(await client.rows("SELECT a FROM t"), [[1n]]);
+  }));
+
 test("exclusive work cannot write once another replica has", () =>
   onCluster((one, other, cluster) =>
     one.exclusively(async (shared) => {

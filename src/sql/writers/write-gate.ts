@@ -53,11 +53,13 @@ interface GateChain extends HandedOver {
 const MOST_RUNS = 3;
 
 /** Work during which no other replica may write. */
-interface Exclusion {
+export interface Exclusion {
   /** The state has this position unless another replica has written. Each commit of this replica moves it on. */
   expected: Position;
   /** It turns true once a write of this replica may have taken effect. From then on, the work is not run again. */
   mayHaveWritten: boolean;
+  /** This counts its entries that have no outcome yet. They may already have moved the position on. */
+  undecided: number;
 }
 
 export class WriteGate {
@@ -161,13 +163,22 @@ export class WriteGate {
   }
 
   /**
-   * Call this before proposing an entry, and note its outcome in the exclusion, if there is one. Throws if another
-   * replica has written during that.
+   * `propose` proposes the entry, and notes its outcome in the exclusion, if there is one. Rejects instead if another
+   * replica has written during that exclusion.
    */
-  exclusionFor(entry: { readonly base: Position }): Exclusion | null {
+  async proposing<T>(
+    entry: { readonly base: Position },
+    propose: (exclusion: Exclusion | null) => Promise<T>,
+  ): Promise<T> {
     const exclusion = this.#exclusion;
-    if (exclusion !== null && entry.base !== exclusion.expected) throw new Overtaken();
-    return exclusion;
+    if (exclusion === null) return propose(null);
+    if (entry.base !== exclusion.expected) throw new Overtaken();
+    exclusion.undecided += 1;
+    try {
+      return await propose(exclusion);
+    } finally {
+      exclusion.undecided -= 1;
+    }
   }
 
   /** As `ReplicatedDatabase` says, for a call that is not nested. `turn` is that of `WriterQueue`. */
@@ -175,7 +186,7 @@ export class WriteGate {
     const run = async (): Promise<T> => {
       for (let runs = 1; ; runs += 1) {
         const done = this.lock.need();
-        const exclusion: Exclusion = { expected: 0, mayHaveWritten: false };
+        const exclusion: Exclusion = { expected: 0, mayHaveWritten: false, undecided: 0 };
         try {
           await this.#begin(exclusion, turn);
           // Some migrators return their error.
@@ -214,6 +225,6 @@ export class WriteGate {
   #wasInVain(exclusion: Exclusion): boolean {
     const access = this.#access;
     if (this.#exclusion !== exclusion || exclusion.mayHaveWritten || !access.replica.isReadable) return false;
-    return access.position !== exclusion.expected;
+    return exclusion.undecided === 0 && access.position !== exclusion.expected;
   }
 }

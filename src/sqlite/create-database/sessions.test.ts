@@ -243,6 +243,31 @@ onCluster(
   },
 );
 
+onCluster(
+  "exclusive work that ends before the result of its applied write has come is not run again",
+  async (one, _two, world) => {
+    const replica = world.replica(1);
+    const propose = replica.propose.bind(replica);
+    let onApplied = () => {};
+    // A slow slot holds its results back like this.
+    replica.propose = async (...given) => {
+      const result = await propose(...given);
+      onApplied();
+      await world.sleep(100);
+      return result;
+    };
+    const work = world.exclusively(1, async () => {
+      const applied = new Promise<void>((resolve) => {
+        onApplied = resolve;
+      });
+      await Promise.race([one.execute("INSERT INTO posts (author) VALUES (1)"), applied]);
+      throw new Error("given up");
+    });
+    await assert.rejects(work, /given up/);
+    assert.deepEqual(await one.rows("SELECT count(*) FROM posts"), [[2n]]);
+  },
+);
+
 onCluster("a blob has no padding, which the client for Go cannot read", async (one) => {
   const [{ result }] = await one
     .stream()

@@ -84,14 +84,16 @@ export class Attempt {
     return finished;
   }
 
-  async #commitAlone(proposal: Proposal): Promise<void> {
+  #commitAlone(proposal: Proposal): Promise<void> {
     const { gate, pages } = this.#context;
-    const exclusion = gate.exclusionFor({ base: this.base.id });
-    const outcome = await pages.commit(proposal);
-    if (exclusion !== null && ["applied", "unknown"].includes(outcome.kind)) exclusion.mayHaveWritten = true;
-    checkApplied(outcome);
-    if (exclusion !== null) exclusion.expected = this.id;
-    this.isApplied = true;
+    return gate.proposing({ base: this.base.id }, async (exclusion) => {
+      const outcome = await pages.commit(proposal);
+      if (exclusion !== null && ["applied", "unknown"].includes(outcome.kind))
+        exclusion.mayHaveWritten = true;
+      checkApplied(outcome);
+      if (exclusion !== null) exclusion.expected = this.id;
+      this.isApplied = true;
+    });
   }
 
   end(): void {

@@ -2,7 +2,7 @@
 
 import { OutcomeUnknown } from "../../../library/for-products/errors.js";
 import { busy } from "../../../sql/queries/sql-error.js";
-import { NO_MAJORITY, WriteGate } from "../../../sql/writers/write-gate.js";
+import { type Exclusion, NO_MAJORITY, WriteGate } from "../../../sql/writers/write-gate.js";
 import type { TrialEffect } from "../machine/database-state.js";
 import { type Entry, encodeEntry } from "../machine/entry.js";
 import type { Access } from "./access.js";
@@ -25,8 +25,16 @@ export class Committer extends WriteGate {
   }
 
   /** Resolves with false if the entry must be tried again. Its trial has taken `costMs`. */
-  async propose(entry: Entry, { digest, roomBytes }: TrialEffect, costMs: number): Promise<boolean> {
-    const exclusion = this.exclusionFor(entry);
+  propose(entry: Entry, effect: TrialEffect, costMs: number): Promise<boolean> {
+    return this.proposing(entry, (exclusion) => this.#propose(entry, effect, costMs, exclusion));
+  }
+
+  async #propose(
+    entry: Entry,
+    { digest, roomBytes }: TrialEffect,
+    costMs: number,
+    exclusion: Exclusion | null,
+  ): Promise<boolean> {
     // The others may skip what this replica applies, and their state may be the one that is kept.
     if (this.#access.replica.areStatesDivided) {
       if (await this.#access.doubt.untilMajority(this.deadline())) return false;
