@@ -88,7 +88,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/etcd/services/watch-starts.ts",
     find: "await this.#untilWritesAreKnown(signal);",
     replace: "",
-    caughtBy: { tests: "verify/server/run.search.test.ts" },
+    caughtBy: { search: "server", scenario: "starved-member", check: "watchSeesLaterWrites" },
   },
   {
     name: "M84 watch",

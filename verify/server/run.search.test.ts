@@ -15,6 +15,5 @@ test("a seed passes, and gives the same run after another one has run", async ()
 for (const [seed, what] of [
   [570652, "a first member that starts after authentication was turned on gives a stranger no watch"],
   [571420, "a member that has stopped in order gets its vote back from a leader of an earlier version"],
-  [124, "M84 slow slot: a new watch that catches up within a slow slot gets the put that was sent after it"],
 ] as const)
   test(what, async () => assert.equal((await runServer(seed)).violation, null));
