@@ -1,3 +1,4 @@
+// The pool of random bytes.
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { fillRandom, randomHex } from "./random-hex.js";
