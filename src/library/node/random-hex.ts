@@ -17,7 +17,7 @@ export function fillRandom(bytes: Uint8Array): void {
   for (let i = 0; i < bytes.length; i += 1) bytes[i] = pool[start + i]!;
 }
 
-/** Returns the offset in `pool` of bytes that nobody has used. It may replace the pool. */
+/** Reserves unused bytes in `pool`, refilling it first if necessary, and returns their offset. */
 function take(bytes: number): number {
   if (used + bytes > pool.length) {
     pool = randomBytes(Math.max(POOL_BYTES, bytes));

@@ -237,7 +237,7 @@ export class WriteLock {
     this.#isWanted = answer === Answer.wanted;
     const isIdle = this.#users === 0 && (this.#isWanted || !this.#wasUsed);
     const holdsOthersUp = this.#holdsOthersUp;
-    // There is no backoff after a grant that is returned at once, or in a migration, which others could overtake.
+    // Do not back off if the lock is handed straight back, or during a migration, when others could get ahead of it.
     if (holdsOthersUp && !isGrant && !this.#options.isMigrating()) this.#heldUpAt = this.#replica.clock.now();
     if (isIdle || !this.isHeld || this.#isClosed || holdsOthersUp) this.release();
     this.#wasUsed = false;
