@@ -536,15 +536,32 @@ test("exclusive work that ends before the result of its applied write has come i
       await cluster.sleep(100);
       return outcome;
     };
-    const work = exclusively(async (shared) => {
+    const work = exclusively(async () => {
       const applied = new Promise<void>((resolve) => {
         onApplied = resolve;
       });
-      await Promise.race([shared.execute("INSERT INTO t VALUES (1)"), applied]);
+      await Promise.race([client.execute("INSERT INTO t VALUES (1)"), applied]);
       throw new Error("given up");
     });
     await assert.rejects(work, /given up/);
     assert.deepEqual(await client.rows("SELECT a FROM t"), [[1n]]);
+  }));
+
+test("a transaction that overtaken exclusive work has left open cannot commit before the work runs again", () =>
+  onCluster(async (one, other, cluster) => {
+    await one.client.execute("CREATE TABLE t (a)");
+    const outcomes: Promise<unknown>[] = [];
+    await one.exclusively(async () => {
+      const isFirst = outcomes.length === 0;
+      if (isFirst) await overtake(cluster, one, other, "INSERT INTO t VALUES (0)");
+      const stream = await one.client.begin();
+      await stream.execute("INSERT INTO t VALUES (1)");
+      const commit = cluster.sleep(100).then(() => stream.execute("COMMIT"));
+      outcomes.push(commit.then(() => "written").catch((error) => error.code));
+      if (!isFirst) await commit;
+    });
+    assert.deepEqual(await Promise.all(outcomes), ["SQLITE_BUSY", "written"]);
+    assert.deepEqual(await one.client.rows("SELECT a FROM t"), [[0n], [1n]]);
   }));
 
 test("exclusive work cannot write once another replica has", () =>

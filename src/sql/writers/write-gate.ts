@@ -12,7 +12,7 @@ export const NO_MAJORITY =
 /** A writer has waited in vain, although the cluster works. */
 export class LockTimeout extends SqlError {}
 
-/** Every write of this replica gets this until the run of its exclusive work has ended. */
+/** Every write of this replica gets this until its exclusive work has ended, or runs again. */
 export class Overtaken extends SqlError {
   constructor() {
     super(
@@ -58,8 +58,8 @@ export interface Exclusion {
   expected: Position;
   /** It turns true once a write of this replica may have taken effect. From then on, the work is not run again. */
   mayHaveWritten: boolean;
-  /** This counts its entries that have no outcome yet. They may already have moved the position on. */
-  undecided: number;
+  /** These are the outcomes of its entries in flight. */
+  readonly undecided: Set<Promise<unknown>>;
 }
 
 export class WriteGate {
@@ -76,6 +76,11 @@ export class WriteGate {
   #exclusion: Exclusion | null = null;
   /** It settles when all exclusive work requested so far has ended. New work waits for it. */
   #lastExclusive: Promise<unknown> = Promise.resolve();
+  /**
+   * It is true from the end of an overtaken run until the turn of the next one. The writers in between may be left from
+   * the overtaken run, and the next run would repeat their writes.
+   */
+  #isBetweenRuns = false;
   #exclusiveSince = 0;
   /** Since when the present group or turn has been served. Between them, it is null. */
   servingSince: number | null = null;
@@ -93,6 +98,11 @@ export class WriteGate {
 
   get isExclusive(): boolean {
     return this.#exclusion !== null;
+  }
+
+  /** Whether every commit has to go through `proposing`. */
+  get checksCommits(): boolean {
+    return this.isExclusive || this.#isBetweenRuns;
   }
 
   /** For how long the present writer or exclusive work has had the lock. It is null if there is none. */
@@ -170,14 +180,16 @@ export class WriteGate {
     entry: { readonly base: Position },
     propose: (exclusion: Exclusion | null) => Promise<T>,
   ): Promise<T> {
+    if (this.#isBetweenRuns) throw new Overtaken();
     const exclusion = this.#exclusion;
     if (exclusion === null) return propose(null);
     if (entry.base !== exclusion.expected) throw new Overtaken();
-    exclusion.undecided += 1;
+    const outcome = propose(exclusion);
+    exclusion.undecided.add(outcome);
     try {
-      return await propose(exclusion);
+      return await outcome;
     } finally {
-      exclusion.undecided -= 1;
+      exclusion.undecided.delete(outcome);
     }
   }
 
@@ -186,16 +198,18 @@ export class WriteGate {
     const run = async (): Promise<T> => {
       for (let runs = 1; ; runs += 1) {
         const done = this.lock.need();
-        const exclusion: Exclusion = { expected: 0, mayHaveWritten: false, undecided: 0 };
+        const exclusion: Exclusion = { expected: 0, mayHaveWritten: false, undecided: new Set() };
         try {
           await this.#begin(exclusion, turn);
           // Some migrators return their error.
           const result = await work();
           assert(this.#exclusion === exclusion, "an exclusion lasts until its work has ended");
-          if (!this.#wasInVain(exclusion)) return result;
+          if (!(await this.#wasInVain(exclusion))) return result;
           if (runs === MOST_RUNS) throw new Overtaken();
+          this.#isBetweenRuns = true;
         } catch (error) {
-          if (runs === MOST_RUNS || !this.#wasInVain(exclusion)) throw error;
+          if (runs === MOST_RUNS || !(await this.#wasInVain(exclusion))) throw error;
+          this.#isBetweenRuns = true;
         } finally {
           this.#exclusion = null;
           done();
@@ -208,7 +222,9 @@ export class WriteGate {
   }
 
   async #begin(exclusion: Exclusion, turn: () => Promise<() => void>): Promise<void> {
-    const endTurn = await turn();
+    const endTurn = await turn().finally(() => {
+      this.#isBetweenRuns = false;
+    });
     try {
       await this.#access.chain?.confirm();
       assert(this.#exclusion === null, "an exclusion ends before the next one begins");
@@ -222,9 +238,15 @@ export class WriteGate {
   }
 
   /** Whether another replica has written during the work, which has itself had no effect. */
-  #wasInVain(exclusion: Exclusion): boolean {
+  async #wasInVain(exclusion: Exclusion): Promise<boolean> {
     const access = this.#access;
-    if (this.#exclusion !== exclusion || exclusion.mayHaveWritten || !access.replica.isReadable) return false;
-    return exclusion.undecided === 0 && access.position !== exclusion.expected;
+    for (;;) {
+      if (this.#exclusion !== exclusion || exclusion.mayHaveWritten || !access.replica.isReadable)
+        return false;
+      if (access.position === exclusion.expected) return false;
+      if (exclusion.undecided.size === 0) return true;
+      // It may be an entry in flight that has moved the position on.
+      await Promise.allSettled(exclusion.undecided);
+    }
   }
 }

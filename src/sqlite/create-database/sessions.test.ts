@@ -244,6 +244,29 @@ onCluster(
 );
 
 onCluster(
+  "a write that overtaken exclusive work has left waiting is refused before the work runs again",
+  async (_one, _two, world) => {
+    const [own, other] = [1, 2, 3].filter((id) => id !== world.leader) as [number, number];
+    const client = world.client(own);
+    const outcomes: Promise<unknown>[] = [];
+    await world.exclusively(own, async () => {
+      const isFirst = outcomes.length === 0;
+      if (isFirst) {
+        world.cluster.cut([[own], [other, world.leader]]);
+        await world.client(other).execute("CREATE TABLE once (a)");
+        world.cluster.heal();
+        await client.rows("SELECT * FROM once");
+      }
+      const write = client.execute("INSERT INTO once VALUES (1)");
+      outcomes.push(write.then(() => "written").catch((error) => error.code));
+      await (isFirst ? world.sleep(0) : write);
+    });
+    assert.deepEqual(await Promise.all(outcomes), ["SQLITE_BUSY", "written"]);
+    assert.deepEqual(await client.rows("SELECT a FROM once"), [[1n]]);
+  },
+);
+
+onCluster(
   "exclusive work that ends before the result of its applied write has come is not run again",
   async (one, _two, world) => {
     const replica = world.replica(1);

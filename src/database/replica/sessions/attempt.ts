@@ -71,7 +71,7 @@ export class Attempt {
   ): Promise<void> {
     const { chain, gate } = this.#context;
     const proposal = changes && { changes, id: this.id, tables, ...source };
-    if (!isSettled || gate.isExclusive || (changes !== null && !chain.hasRoomFor(changes))) {
+    if (!isSettled || gate.checksCommits || (changes !== null && !chain.hasRoomFor(changes))) {
       await this.confirmBase();
       return proposal === null ? undefined : gate.refreshing(this.#commitAlone(proposal));
     }
