@@ -20,7 +20,7 @@ const CAUGHT: readonly (readonly [string, string, string])[] = [
   ["F20", "multi-paxos-one-ballot", "persistBeforeSend"],
   ["W1 disk", "two-and-a-witness", "persistBeforeSend"],
   ["P9 claimed", "no-room-for-votes", "persistBeforeSend"],
-  ["L7 own sync", "follower-learns", "learnsOnlyChosen"],
+  ["L7 own sync", "follower-learns", "watermarksTrue"],
   ["R9", "read-follower-learns", "readsLatest"],
   ["R8 promise", "read-witness", "readsLatest"],
   ["R8 recovery", "read-witness", "readsLatest"],
