@@ -93,13 +93,7 @@ test("a turn sends what may go now, then writes, then hands out; after the proof
   path.post(tick);
   assert.deepEqual(trace, []);
   settle();
-  assert.deepEqual(trace.splice(0), [
-    "send accept to 2,3",
-    "append 1 p0 r1 urgent",
-    "chosen 1",
-    "step",
-    "step",
-  ]);
+  assert.deepEqual(trace.splice(0), ["send accept to 2,3", "append 1 p0 r1 urgent", "chosen 1", "step"]);
   synced(1);
   assert.deepEqual(trace.splice(0), ["send accepted to 2"]);
   settle();

@@ -3,7 +3,7 @@
 //   2. `#carryOut`  `accept` is sent, and the turn's records are written to the log, in one write and one sync
 //   3. `onSynced`   the records are on disk: this replica's vote counts, and messages that depend on it are sent
 //   4. `#chosen`    a quorum has voted, and the executor gets the value
-//   5. `execute`    the machine executes it, and the caller gets the result
+//   5. `#runSlice`  the machine executes it, and the caller gets the result
 // Rules: `accept` is sent before this replica writes its own vote (P8). Messages that vouch for what is on disk are
 // sent in the order of their turns, each after the proof that its turn is synced (S13, A7).
 import { empty } from "../../../base/empty.js";
@@ -68,7 +68,7 @@ export interface CommandPathPorts {
   >;
   readonly clock: Clock;
   onNotice(notice: Notice): void;
-  /** Called after every turn and after executing commands, because deadlines may have changed. */
+  /** Called after every turn, and after commands have run outside one, because deadlines may have changed. */
   onStep(): void;
   /** Called after a failed assertion. Nothing is sent for a turn in which the core failed. */
   onBroken(error: Error): void;
@@ -215,25 +215,30 @@ export class CommandPath implements Timed {
 
   #chosen(entries: readonly ChosenEntry[]): void {
     this.#ports.executor.enqueue(entries);
-    this.execute();
+    this.#guard(() => this.#runSlice());
+  }
+
+  /** Executes commands outside a turn, when the executor may be able to go on. */
+  execute(): void {
+    this.#guard(() => {
+      this.#runSlice();
+      this.#ports.onStep();
+    });
   }
 
   /** Executes chosen commands for a few milliseconds, and continues after other work. */
-  execute(): void {
-    this.#guard(() => {
-      const { executor, clock } = this.#ports;
-      executor.run();
-      for (const listener of this.#listeners) listener(executor.appliedUpTo);
-      this.#ports.onStep();
-      if (executor.canRun && !this.#isSliceScheduled) {
-        this.#isSliceScheduled = true;
-        clock.soon(() => {
-          this.#isSliceScheduled = false;
-          this.execute();
-        });
-      }
-      if (executor.needsLog) this.#refill();
-    });
+  #runSlice(): void {
+    const { executor, clock } = this.#ports;
+    executor.run();
+    for (const listener of this.#listeners) listener(executor.appliedUpTo);
+    if (executor.canRun && !this.#isSliceScheduled) {
+      this.#isSliceScheduled = true;
+      clock.soon(() => {
+        this.#isSliceScheduled = false;
+        this.execute();
+      });
+    }
+    if (executor.needsLog) this.#refill();
   }
 
   /** Reads chosen values that did not fit into the executor's queue back from the log. */

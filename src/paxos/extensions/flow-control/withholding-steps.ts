@@ -17,11 +17,13 @@ const ABSENCES: readonly (Ailment | null)[] = ["unreachable", "silent"];
 export function watch(p: PaxosState, now: number): void {
   if (!p.isLeading) return;
   const { flows, membership, memberships } = p;
+  const hasOnDemand = p.others.some((peer) => isOnDemand(p, peer));
   flows.needsAllVoters =
-    p.others.some((peer) => isOnDemand(p, peer)) &&
+    hasOnDemand &&
     !(hasRegularQuorum(p, membership, now) && hasRegularQuorum(p, memberships.newest.membership, now));
   flows.waitsForCatchUp = flows.needsAllVoters && waitsForCatchUp(p, now);
   if (flows.waitsForCatchUp) flows.waitedAt = now;
+  if (!hasOnDemand) return;
   for (const peer of p.others) {
     const progress = flows.to(peer);
     // A voter that counts as behind gets no new proposals. When it is needed, it gets all that are still open.
