@@ -43,7 +43,7 @@ export function shareMemory(maxBytes: number): SharedMemory {
 export const PROGRAM = `
 const fs = require("node:fs");
 const { parentPort, receiveMessageOnPort, workerData } = require("node:worker_threads");
-const { requests, write, bytes } = workerData;
+const { port, requests, write, bytes } = workerData;
 const calls = {
   open: (path, flags) => fs.openSync(path, flags, ${FILE_MODE}),
   size: (descriptor) => fs.fstatSync(descriptor).size,
@@ -62,7 +62,7 @@ function answerShortWrite(length) {
   } catch (error) {
     reply = [describe(error), 0];
   }
-  parentPort.postMessage(reply);
+  port.postMessage(reply);
 }
 function answerMessage([name, file, argument, buffer, length]) {
   let reply;
@@ -71,12 +71,12 @@ function answerMessage([name, file, argument, buffer, length]) {
   } catch (error) {
     reply = [describe(error), 0, buffer];
   }
-  parentPort.postMessage(reply, buffer && [buffer]);
+  port.postMessage(reply, buffer && [buffer]);
 }
 parentPort.postMessage("ready");
 for (let answered = 0; ; answered = (answered + 1) | 0) {
   while (Atomics.load(requests, 0) === answered) Atomics.wait(requests, 0, answered);
   if (write[2] > 0) answerShortWrite(write[2]);
-  else answerMessage(receiveMessageOnPort(parentPort).message);
+  else answerMessage(receiveMessageOnPort(port).message);
 }
 `;

@@ -5,6 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { test } from "node:test";
 import threads from "node:worker_threads";
+import { start } from "../../../../test/support/process.js";
 import { scratchFolder } from "../../../../test/support/scratch-folder.js";
 import { WitnessMachine } from "../../replica/state/witness-machine.js";
 import { settled } from "../../wal/promise-file.js";
@@ -101,6 +102,23 @@ test("another disk gets its own thread, and many logs on one disk get up to four
   assert.equal(await threadsAfter(DEVICE, 3), 1);
   assert.equal(await threadsAfter(DEVICE + 1, 1), 2);
   assert.equal(await threadsAfter(DEVICE, 20), 5);
+});
+
+// This needs a process of its own, because the test runner keeps its process alive.
+test("if it dies during a call, the process stays alive until the call has got the reason", async () => {
+  const program = `
+    import { syncBuiltinESMExports } from "node:module";
+    import threads from "node:worker_threads";
+    threads.Worker = class extends threads.Worker {
+      constructor(program, options) {
+        super('require("node:fs").fstatSync = () => process.exit(3);' + program, options);
+      }
+    };
+    syncBuiltinESMExports();
+    const { LogThread } = await import(${JSON.stringify(new URL("log-thread.js", import.meta.url))});
+    (await LogThread.join(${DEVICE})).size(0, (error) => console.log(error.message));`;
+  const output = await start(process.execPath, ["--input-type=module", "--eval", program]).succeeded();
+  assert.match(output, /the thread of the log has ended: it has exited with status 3/);
 });
 
 test("where no thread can start, the log uses the pool, and the operator is told", async (t) => {

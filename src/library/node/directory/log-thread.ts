@@ -2,7 +2,7 @@
 // commit would wait there behind every password hash. The protocol's own thread must not wait for a disk at all. A
 // thread takes about 10 MB, so several replicas on the same disk share one, and it ends after the last of them.
 import { once } from "node:events";
-import { Worker } from "node:worker_threads";
+import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
 import type { Done, FileCalls } from "./file-calls.js";
 import { checkDescriptorsForThread } from "./free-descriptors.js";
@@ -25,6 +25,8 @@ export class LogThread implements FileCalls {
   /** The device of its logs. A disk that hangs must not hold up the logs on another one. */
   readonly #device: number;
   readonly #worker: Worker;
+  /** Node.js passes the messages of a worker's own port through a second emitter, which slows a lone commit. */
+  readonly #port: MessagePort;
   readonly #started: Promise<void>;
   /** The calls that have not been answered, oldest first. */
   readonly #calls: Answered[] = [];
@@ -39,10 +41,13 @@ export class LogThread implements FileCalls {
   private constructor(device: number) {
     this.#device = device;
     checkDescriptorsForThread();
+    const { port1, port2 } = new MessageChannel();
+    this.#port = port1;
     this.#worker = new Worker(PROGRAM, {
       eval: true,
       name: "synod-log",
-      workerData: this.#shared,
+      workerData: { ...this.#shared, port: port2 },
+      transferList: [port2],
       // The application's loaders and preloaded modules have nothing to do here.
       execArgv: [],
       env: {},
@@ -56,12 +61,19 @@ export class LogThread implements FileCalls {
     const first = Promise.race([once(this.#worker, "message"), once(this.#worker, "exit")]);
     this.#started = first.then(() => {
       if (this.#ended !== null) throw this.#ended;
-      this.#worker.on("message", (reply: Reply | number) => {
-        if (typeof reply === "number") this.#onReply(null, reply);
-        else this.#onReply(...reply);
-      });
-      this.#worker.unref();
+      this.#listen();
     });
+  }
+
+  #listen(): void {
+    this.#port.on("message", (reply: Reply | number) => {
+      if (typeof reply === "number") this.#onReply(null, reply);
+      else this.#onReply(...reply);
+    });
+    // The port closes when the thread dies. The process must then stay alive until the open calls have got the reason.
+    this.#port.on("close", () => this.#worker.ref());
+    this.#port.unref();
+    this.#worker.unref();
   }
 
   /** Call `leave` afterwards. Rejects if no thread can be started, as under Node's permission model. */
@@ -153,7 +165,7 @@ export class LogThread implements FileCalls {
       return;
     }
     const buffer = request[3];
-    this.#worker.postMessage(request, buffer && [buffer]);
+    this.#port.postMessage(request, buffer && [buffer]);
     this.#wake(answered);
   }
 
@@ -163,13 +175,13 @@ export class LogThread implements FileCalls {
     Atomics.notify(this.#shared.requests, 0);
     this.#users += 1;
     // As in the pool, only a call in progress keeps the process alive.
-    if (this.#calls.push(answered) === 1) this.#worker.ref();
+    if (this.#calls.push(answered) === 1) this.#port.ref();
   }
 
   #onReply(failure: Reply[0], value: number, buffer?: ArrayBuffer): void {
     if (this.#ended !== null) return;
     const answered = this.#calls.shift()!;
-    if (this.#calls.length === 0) this.#worker.unref();
+    if (this.#calls.length === 0) this.#port.unref();
     answered(failure && Object.assign(new Error(failure.message), failure), value, buffer);
     if (buffer?.byteLength === SPARE_BYTES && this.#spares.length < MOST_SPARES) this.#spares.push(buffer);
     this.#release();
