@@ -127,8 +127,14 @@ test("where no thread can start, the log uses the pool, and the operator is told
     threads.Worker = Worker;
     syncBuiltinESMExports();
   });
+  let isPortClosed = false;
   threads.Worker = class extends Worker {
-    constructor() {
+    constructor(_program: string | URL, options?: threads.WorkerOptions) {
+      // If the system refuses a thread, Node.js has already taken the port.
+      const { port } = options!.workerData;
+      structuredClone(port, { transfer: [port] }).on("close", () => {
+        isPortClosed = true;
+      });
       super(assert.fail("threads are forbidden"));
     }
   };
@@ -144,4 +150,5 @@ test("where no thread can start, the log uses the pool, and the operator is told
   await settled((done) => file.writeAndSync!(0, Uint8Array.of(1), done));
   await file.close();
   assert.deepEqual(await disk.read(SEGMENT), Uint8Array.of(1));
+  assert.ok(isPortClosed, "the port that was meant for the thread is still open");
 });

@@ -6,7 +6,7 @@ import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
 import type { Done, FileCalls } from "./file-calls.js";
 import { checkDescriptorsForThread } from "./free-descriptors.js";
-import { PROGRAM, type Reply, type Request, shareMemory } from "./log-thread-program.js";
+import { PROGRAM, type Reply, type Request, type SharedMemory, shareMemory } from "./log-thread-program.js";
 
 type Answered = (error: Error | null, value: number, buffer?: ArrayBuffer) => void;
 
@@ -20,6 +20,29 @@ const MAX_THREADS_PER_DISK = 4;
 
 /** Each stays here from its start until nobody uses it. */
 const running = new Set<LogThread>();
+
+/** The thread gets `port2`. */
+function startWorker(shared: SharedMemory, { port1, port2 }: MessageChannel): Worker {
+  try {
+    return new Worker(PROGRAM, {
+      eval: true,
+      name: "synod-log",
+      workerData: { ...shared, port: port2 },
+      transferList: [port2],
+      // The application's loaders and preloaded modules have nothing to do here.
+      execArgv: [],
+      env: {},
+      // Otherwise Node.js would connect them to those of the process.
+      stdout: true,
+      stderr: true,
+      resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 4 },
+    });
+  } catch (error) {
+    // Node.js never collects a channel that is open. It may have transferred the other port already.
+    port1.close();
+    throw error;
+  }
+}
 
 export class LogThread implements FileCalls {
   /** The device of its logs. A disk that hangs must not hold up the logs on another one. */
@@ -41,21 +64,9 @@ export class LogThread implements FileCalls {
   private constructor(device: number) {
     this.#device = device;
     checkDescriptorsForThread();
-    const { port1, port2 } = new MessageChannel();
-    this.#port = port1;
-    this.#worker = new Worker(PROGRAM, {
-      eval: true,
-      name: "synod-log",
-      workerData: { ...this.#shared, port: port2 },
-      transferList: [port2],
-      // The application's loaders and preloaded modules have nothing to do here.
-      execArgv: [],
-      env: {},
-      // Otherwise Node.js would connect them to those of the process.
-      stdout: true,
-      stderr: true,
-      resourceLimits: { maxYoungGenerationSizeMb: 1, codeRangeSizeMb: 4 },
-    });
+    const channel = new MessageChannel();
+    this.#port = channel.port1;
+    this.#worker = startWorker(this.#shared, channel);
     this.#worker.on("error", (error) => this.#end(error));
     this.#worker.on("exit", (status) => this.#end(new Error(`it has exited with status ${status}`)));
     const first = Promise.race([once(this.#worker, "message"), once(this.#worker, "exit")]);
