@@ -35,7 +35,7 @@ export function kindOf(root, path) {
  */
 export function placeOf(root, path) {
   if (isPage(path)) return path.replace(/(?<=^|\/)README\.md$/, "index.md");
-  const shown = `source/${path.replace(/(?<=^|\/)\./g, "dot-").replace(/\.html$/, "-html")}`;
+  const shown = `source/${path.replace(/(?<=^|\/)\./g, "dot-").replace(/\.(html|md)$/, "-$1")}`;
   if (isPicture(path)) return shown;
   return kindOf(root, path) === "folder" ? `${shown}/index.md` : `${shown}.md`;
 }

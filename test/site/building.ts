@@ -76,7 +76,7 @@ describe("building", () => {
       "It has {{ x }} and `{{ y }}`, returns Promise<T>, and ends with { z }",
       "<T> begins this line.",
       "<details>\n<summary>More</summary>\n\n```ts\nconst inside = 1;\n```\n\n</details>",
-      "[Examples](../examples/), [CI](../.ci/run) and ![a chart](chart.svg)",
+      "[Examples](../examples/), [CI](../.ci/run), [notes](../verify/README.md) and ![a chart](chart.svg)",
     ];
     const folder = manualWith({
       "docs/guide.md": guide.join("\n\n"),
@@ -85,6 +85,7 @@ describe("building", () => {
       "examples/.env": "SECRET=1",
       "examples/index.html": "<p>An example</p>",
       ".ci/run": "true",
+      "verify/README.md": "# No page of the manual",
     });
     await startSite(folder, ["--out", "out"]).succeeded();
     const assertHas = (page: string, ...parts: string[]) => {
@@ -104,6 +105,7 @@ describe("building", () => {
     );
     assertHas("source/docs/chart.svg", "<svg");
     assertHas("source/dot-ci/run.html", "true");
+    assertHas("source/verify/README-md.html", "No page of the manual");
     assertHas("source/examples/index.html", `href="${BASE}source/examples/shop/notes.txt.html"`);
     assertHas("source/examples/index-html.html", "An example");
     assertHas("source/examples/shop/notes.txt.html", "<span>{{ fenced }}</span>");
