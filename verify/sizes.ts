@@ -63,7 +63,7 @@ const STORE: Record<keyof StoreSizes, Span> = {
 const IN_MEMORY: Span = [4_000, 8_000, 32_000];
 
 /** What takes a round trip is not as tiny, or a replica that is behind could never catch up. */
-const REPLICA: Record<keyof ReplicaSizes, Span> = {
+const REPLICA: Record<Exclude<keyof ReplicaSizes, "maxShareWithReads">, Span> = {
   promiseBytes: BYTES,
   acceptBytes: BYTES,
   forwardBytes: BYTES,
@@ -99,7 +99,15 @@ export function drawStoreSizes(random: Random): StoreSizes {
 }
 
 export function drawReplicaSizes(random: Random): ReplicaSizes {
-  return draw(random, REPLICA_SIZES, REPLICA);
+  return { ...REPLICA_SIZES, ...draw(random, REPLICA_SIZES, REPLICA) };
+}
+
+/**
+ * The clients of a search read so often that a leader would seldom send its votes (L7), and few reads would depend on
+ * R9. So only the second machine keeps the limit, and the others send their votes beside any number of reads.
+ */
+export function withMoreEarlyVotes(sizes: ReplicaSizes, machine: number): ReplicaSizes {
+  return machine === 2 ? sizes : { ...sizes, maxShareWithReads: Number.POSITIVE_INFINITY };
 }
 
 /** For the option `segmentBytes`. Never the default, which would fill a disk in memory with its reserve. */

@@ -118,6 +118,36 @@ test("L7: a follower also learns early what the leader's own program proposes fo
   assert.deepEqual([sendsVote("y"), sendsVote("z")], [true, false]);
 });
 
+/** Replica 2 writes so often, and `reader` reads during every `nth` write. Returns whether each got the leader's vote. */
+function writeBesideReads(cluster: Cluster, writes: number, reader: number, nth: number): boolean[] {
+  return Array.from({ length: writes }, (_, i) => {
+    const hasVote = forward(cluster, `at ${cluster.core(1).chosenUpTo}`);
+    if (i % nth === 0) cluster.read(reader);
+    if (i % nth === 0 && reader !== 1) cluster.pass(reader, 1, "readIndex");
+    cluster.settle();
+    return hasVote;
+  });
+}
+
+test("L7 reads: the leader sends no votes while most writes meet a read, and again soon after", () => {
+  for (const reader of [1, 3]) {
+    const cluster = led();
+    assert.ok(!writeBesideReads(cluster, 40, reader, 1).slice(20).includes(true));
+    assert.ok(!writeBesideReads(cluster, 10, reader, 10).slice(5).includes(false));
+  }
+});
+
+test("L7 reads between: the leader sends its votes if every second write meets a read, or reads come between them", () => {
+  const cluster = led();
+  assert.ok(!writeBesideReads(cluster, 40, 3, 2).includes(false));
+  for (let i = 0; i < 40; i += 1) {
+    assert.ok(forward(cluster, `y${i}`));
+    cluster.settle();
+    cluster.read(2);
+    cluster.settle();
+  }
+});
+
 test("R9 held: a read is answered only once the leader has caught up with the follower", () => {
   const cluster = led();
   const vote = learnEarly(cluster);

@@ -26,7 +26,10 @@ export function describeCore(p: PaxosState, syncedTurn: number, mayHide: boolean
   ].join("|");
 }
 
-/** All votes that wait become durable with the same sync here, so their turns do not matter. */
+/**
+ * All votes that wait become durable with the same sync here, so their turns do not matter. Nor does the share of
+ * writes that meet a read, because it takes more slots than an exploration has to reach its limit.
+ */
 export function describeEarlyLearning({ earlyLearning }: PaxosState): string {
   const { sentUpTo, unsyncedTurn, waiting } = earlyLearning;
   return `${sentUpTo} ${unsyncedTurn > 0} ${waiting.map(({ ballot, upTo }) => `${ballot}:${upTo}`)}`;

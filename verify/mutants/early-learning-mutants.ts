@@ -48,6 +48,22 @@ export const EARLY_LEARNING_MUTANTS: readonly Mutant[] = [
     caughtBy: { tests: "src/objects/round-trips.test.ts" },
   },
   {
+    name: "L7 reads",
+    what: "the leader sends its votes although nearly each of them delays a read",
+    file: HOOKS,
+    find: "p.earlyLearning.shareWithReads > p.sizes.maxShareWithReads",
+    replace: "false",
+    caughtBy: TRAPS,
+  },
+  {
+    name: "L7 reads between",
+    what: "a read that comes between two writes keeps the leader from sending its votes",
+    file: HOOKS,
+    find: "||= earlyLearning.sampledSlot > learner.chosenUpTo",
+    replace: "= true",
+    caughtBy: TRAPS,
+  },
+  {
     name: "R9",
     what: "reads assume that the leader is the first to know",
     file: HOOKS,

@@ -13,7 +13,7 @@ import { LISTED_MS, Member, type MemberPlan } from "../../src/server/member/memb
 import { keepRunning } from "../../src/server/member/restarts.js";
 import type { Dice } from "../dice.js";
 import { type DiskAilment, SimDisk } from "../sim/world/disk.js";
-import { drawReplicaSizes, drawSegmentBytes } from "../sizes.js";
+import { drawReplicaSizes, drawSegmentBytes, withMoreEarlyVotes } from "../sizes.js";
 import { SimDirectory } from "./directory.js";
 import { type HostSite, Process } from "./process.js";
 import { nameOf } from "./settings.js";
@@ -226,7 +226,7 @@ export class Machine {
         segmentBytes,
         tailBytes: segmentBytes,
         snapshotBytes: 2048,
-        sizes: drawReplicaSizes(dice),
+        sizes: withMoreEarlyVotes(drawReplicaSizes(dice), this.#site.machines.indexOf(this) + 1),
         knownVersion: this.version,
       },
     };

@@ -1,4 +1,4 @@
-// The sizes at which the core splits its messages and values. Replicas need not agree on them.
+// The sizes at which the core splits its messages and values, and its other limits. Replicas need not agree on them.
 
 const DEFAULTS = {
   /** Bytes of values in one part of a promise, and in one `accept`; bytes of commands in one `forward`. */
@@ -19,6 +19,11 @@ const DEFAULTS = {
   /** The votes that a replica keeps in memory while it lacks earlier values. At these limits, it declines. */
   maxVotes: 500_000,
   maxVoteBytes: 256 << 20,
+  /**
+   * The leader sends no votes to followers while reads come during a larger share of their writes (L7). If reads come
+   * at random, a vote then delays more than one of them on average.
+   */
+  maxShareWithReads: 0.75,
 };
 
 export type CoreSizes = Readonly<typeof DEFAULTS>;

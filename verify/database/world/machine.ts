@@ -23,6 +23,7 @@ import type { ServiceLimits } from "../../../src/sql/hrana/service.js";
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
 import { LOG_SIZES, NO_INSPECTOR, type PageLife } from "../../../test/support/page-cluster.js";
 import { MemoryPageDisk } from "../../../test/support/page-disk.js";
+import { withMoreEarlyVotes } from "../../sizes.js";
 import { Machine, TOKEN } from "../../world/machine.js";
 import { Process } from "../../world/process.js";
 import type { Site } from "../../world/site.js";
@@ -179,7 +180,7 @@ export class DatabaseMachine extends Machine {
       storedParts: () => ({
         own: {
           ...LOG_SIZES,
-          sizes: { ...REPLICA_SIZES, catchUpBytes },
+          sizes: withMoreEarlyVotes({ ...REPLICA_SIZES, catchUpBytes }, this.number),
           checksReplay: true,
           knownVersion: this.version,
           onCore: (core) => {

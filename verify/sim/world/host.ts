@@ -6,7 +6,7 @@ import { Random } from "../../../src/base/random.js";
 import { FENCE_NAME } from "../../../src/library/replica/health/fence-file.js";
 import { MemberRemoved } from "../../../src/library/replica/members/member-error.js";
 import type { Replica } from "../../../src/library/replica/replica.js";
-import type { ReplicaSizes } from "../../../src/library/replica/sizes.js";
+import { REPLICA_SIZES, type ReplicaSizes } from "../../../src/library/replica/sizes.js";
 import { WitnessMachine } from "../../../src/library/replica/state/witness-machine.js";
 import { GENESIS_NAME } from "../../../src/library/wal/identity.js";
 import { type ClusterConfig, clusterIdOf } from "../../../src/paxos/cluster/genesis.js";
@@ -23,7 +23,7 @@ import type { EventQueue } from "../../../src/testing/virtual/event-queue.js";
 import { VirtualHost } from "../../../src/testing/virtual/host.js";
 import type { SimNetwork } from "../../../src/testing/virtual/network.js";
 import type { ProcessLife } from "../../../src/testing/virtual/process-life.js";
-import { drawReplicaSizes, drawStoreSizes } from "../../sizes.js";
+import { drawReplicaSizes, drawStoreSizes, withMoreEarlyVotes } from "../../sizes.js";
 import { CoreWatch } from "../observer/core-watch.js";
 import { type Ghost, type GhostReplica, InvariantBroken } from "../observer/ghost.js";
 import { onRecovered, recoveryPaths } from "../observer/recovery-watch.js";
@@ -286,7 +286,10 @@ export class Host {
       electionMs: this.#options.electionMs,
       requestTimeoutMs: this.#options.requestTimeoutMs,
       segmentBytes: this.#options.segmentBytes,
-      sizes: sizes === null ? this.#options.fixedSizes : drawReplicaSizes(sizes),
+      sizes: withMoreEarlyVotes(
+        sizes === null ? (this.#options.fixedSizes ?? REPLICA_SIZES) : drawReplicaSizes(sizes),
+        this.id,
+      ),
       tailBytes: this.#options.tailBytes,
       snapshotBytes: this.#options.snapshotBytes,
       knownVersion: release.knownVersion,

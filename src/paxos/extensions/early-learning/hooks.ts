@@ -6,13 +6,17 @@ import { isPhase2Quorum } from "../../terms/membership.js";
 import type { Outbox } from "../../terms/outbox.js";
 import { isCatchingUp } from "../flow-control/hooks.js";
 
+/** In the moving average `shareWithReads`. */
+const WEIGHT_OF_SAMPLE = 1 / 8;
+
 /** The leader has made `proposals` in this turn. It sends its votes to the followers that have their callers (L7). */
 export function sendOwnVotes(p: PaxosState, proposals: readonly Proposal[], out: Outbox): void {
   const to = takeWaitingReplicas(p, proposals).filter((follower) => canLearn(p, follower));
-  if (to.length === 0 || !p.earlyLearning.isOn || wouldDelayReads(p)) return;
+  if (to.length === 0 || !p.earlyLearning.isOn) return;
   const { ballot } = p.proposer;
   const upTo = p.contiguousAt(ballot);
-  if (!canRuleOutOtherBallots(p, upTo + 1)) return;
+  sampleReads(p, upTo);
+  if (wouldDelayReads(p) || !canRuleOutOtherBallots(p, upTo + 1)) return;
   p.earlyLearning.sentUpTo = upTo;
   // The follower will count these votes, so they must survive a crash before they are sent (S13).
   out.sendAfterSync(to, { kind: "accepted", ballot, upTo, slots: [] });
@@ -34,11 +38,27 @@ function canLearn(p: PaxosState, follower: ReplicaId): boolean {
   return getsProposals && isQuorumWith(p, follower);
 }
 
+/** Ends the last sample if its slot is chosen, and begins one for `slot`. This goes on while no votes are sent. */
+function sampleReads({ earlyLearning, learner }: PaxosState, slot: Slot): void {
+  if (earlyLearning.sampledSlot > learner.chosenUpTo) return;
+  const sample = earlyLearning.hasMetRead ? 1 : 0;
+  earlyLearning.shareWithReads += WEIGHT_OF_SAMPLE * (sample - earlyLearning.shareWithReads);
+  earlyLearning.sampledSlot = slot;
+  earlyLearning.hasMetRead = false;
+}
+
+/** The leader has got a request for reads, or starts a round for some. */
+export function noteRead({ earlyLearning, learner }: PaxosState): void {
+  earlyLearning.hasMetRead ||= earlyLearning.sampledSlot > learner.chosenUpTo;
+}
+
 /**
- * Reads wait until the slots of the sent votes are chosen (R9). That would defeat a lease, which is there to make reads
- * quick. And if the follower died, reads could have to wait until a voter that is far behind has caught up (P9).
+ * Reads wait until the slots of the sent votes are chosen (R9). That costs too much if reads are very frequent. It
+ * would defeat a lease, which is there to make reads quick. And if the follower died, reads could have to wait until a
+ * voter that is far behind has caught up (P9).
  */
 function wouldDelayReads(p: PaxosState): boolean {
+  if (p.earlyLearning.shareWithReads > p.sizes.maxShareWithReads) return true;
   return p.lease.terms !== null || p.others.some((voter) => isCatchingUp(p, voter));
 }
 
@@ -74,4 +94,7 @@ export function lastKnowableSlot({ earlyLearning, learner }: PaxosState): Slot {
 export function stopLeading({ earlyLearning }: PaxosState): void {
   earlyLearning.sentUpTo = 0;
   earlyLearning.awaitedBy = [];
+  earlyLearning.sampledSlot = 0;
+  earlyLearning.hasMetRead = false;
+  earlyLearning.shareWithReads = 0;
 }

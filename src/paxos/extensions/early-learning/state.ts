@@ -6,7 +6,7 @@
 // caller, which then knows the outcome after one round trip (L7).
 //
 // The leader is then no longer the first to know. So it answers no read until it has caught up with the votes that it
-// has sent (R9).
+// has sent (R9). So that frequent reads do not lose more time than the writes gain, it sends no votes beside them.
 import type { Ballot, ReplicaId, Slot } from "../../terms/ballot.js";
 
 /** In every slot up to `upTo`, both the leader of `ballot` and this replica have voted at it, or know the value. */
@@ -24,6 +24,12 @@ export class EarlyLearning {
   sentUpTo: Slot = 0;
   /** At the leader: the replicas that wait for its next proposals, although they have forwarded no command. */
   awaitedBy: readonly ReplicaId[] = [];
+  /** At the leader: a recent slot that a follower waits for. Until it is chosen, the leader watches for reads. */
+  sampledSlot: Slot = 0;
+  /** At the leader: whether a read has come before `sampledSlot` was chosen. */
+  hasMetRead = false;
+  /** At the leader: the share of the samples that have met a read, as a moving average. */
+  shareWithReads = 0;
   /** At a follower: the last turn in which it has voted; 0 once that is synced. */
   unsyncedTurn = 0;
   /** At a follower: the quorums that only wait for its own disk, oldest first. */

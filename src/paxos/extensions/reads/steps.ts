@@ -5,7 +5,7 @@ import type { ReplicaId, Slot } from "../../terms/ballot.js";
 import { makesPhase2Quorum } from "../../terms/membership.js";
 import type { ReadIndexMessage, ReadIndexReplyMessage } from "../../terms/message.js";
 import type { Outbox } from "../../terms/outbox.js";
-import { lastKnowableSlot } from "../early-learning/hooks.js";
+import { lastKnowableSlot, noteRead } from "../early-learning/hooks.js";
 import { firstHop, nextHop } from "../forwarding/hooks.js";
 import { sendReadRound } from "../heartbeats/hooks.js";
 import { needsRound, OWN_READ, type ReadRequest } from "./state.js";
@@ -36,6 +36,7 @@ export function request(p: PaxosState, now: number, out: Outbox): void {
 /** The leader answers the request or queues it for a round. Any other replica relays it towards the leader (E5). */
 export function onReadIndex(p: PaxosState, from: ReplicaId, m: ReadIndexMessage, out: Outbox): void {
   if (p.isLeading) {
+    noteRead(p);
     const read = { via: from, origin: m.origin, id: m.id };
     if (isConfirmedByOrigin(p, m)) answerRead(p, read, lastKnowableSlot(p), out);
     else p.reads.enqueue(read);
@@ -74,6 +75,7 @@ export function startRound(p: PaxosState, now: number, out: Outbox): void {
   const { reads } = p;
   if (!p.isLeading || reads.waiting.length === 0 || !mayStartRound(p, now)) return;
   if (!hasRecovered(p)) return;
+  noteRead(p);
   const slot = lastKnowableSlot(p);
   sendReadRound(p, now, out);
   reads.ride(p.heartbeats.round, slot, p.membership);
