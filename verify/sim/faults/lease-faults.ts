@@ -1,7 +1,9 @@
 // What runs with leader leases add: the others try to replace a leader that still runs, while granters restart, the
 // terms and the quorums change, the leader is paused or sleeps, or the time of day jumps.
+import { isQuorumWith } from "../../../src/paxos/extensions/early-learning/hooks.js";
 import { GOOD_WIRE, type Wire } from "../../../src/testing/virtual/network.js";
 import type { Host } from "../world/host.js";
+import { queryOf } from "../world/kv-calls.js";
 import { changeLease, request } from "../world/leader-lease.js";
 import { type Fault, restartLater, type Scene, someHost } from "./fault.js";
 
@@ -59,26 +61,50 @@ export const QUORUM_CHANGE: Fault = atLeader("change of the quorums", ({ world, 
  */
 function switchOnBehindFollower(scene: Scene, leader: Host, others: readonly Host[]): void {
   const { world, random } = scene;
-  if (others.length === 0) return;
-  const follower = others[random.below(others.length)]!;
+  const { state } = leader.core!.paxos;
+  const learnsEarly = ({ id }: Host): boolean =>
+    id !== leader.id && id !== state.membership.witness && isQuorumWith(state, id);
+  const follower = someHost(scene, learnsEarly);
+  if (follower === null) return;
   const back = world.network.wire(follower.id, leader.id);
   const forth = others.filter((host) => host !== follower).map(({ id }) => world.network.wire(leader.id, id));
-  const cutOnceOn = (looks: number): void => {
-    if (looks > 0 && leader.core?.paxos.state.lease.terms === null) {
-      scene.later(1, () => cutOnceOn(looks - 1));
-      return;
-    }
-    back.delay = GOOD_WIRE.delay;
-    for (const wire of forth) wire.loss = GOOD_WIRE.loss;
-    separate(scene, [leader], [follower]);
-  };
-  request(world, "the leader lease changes", leader.replica!.changeLeaderLease({ ms: 0 }));
-  scene.later(HEARTBEAT_MS, () => {
+  const isOff = (): boolean => state.lease.terms === null;
+  const switchOn = (): void => {
     back.delay = 20 + random.below(40);
     for (const wire of forth) wire.loss = 1;
     changeLease(world, random, false);
-    cutOnceOn(4 * HEARTBEAT_MS);
+    // The follower gets the leader's vote for the commands of all clients, until the lease is on.
+    const isOn = (): boolean => {
+      leader.replica?.noteAwaited(follower.id);
+      return !isOff();
+    };
+    poll(scene, isOn, cutOffFollower);
+  };
+  const cutOffFollower = (): void => {
+    back.delay = GOOD_WIRE.delay;
+    for (const wire of forth) wire.loss = GOOD_WIRE.loss;
+    separate(scene, [leader], [follower]);
+    readOnceLeaseIsHeld(scene, leader);
+  };
+  request(world, "the leader lease changes", leader.replica!.changeLeaderLease({ ms: 0 }));
+  poll(scene, isOff, switchOn);
+}
+
+/** The leader soon catches up, so the usual clients would seldom read in time. */
+function readOnceLeaseIsHeld(scene: Scene, leader: Host): void {
+  const isHeld = (): boolean => leader.core?.holdsLease(leader.replica!.clock.now()) === true;
+  const read = async (): Promise<void> => {
+    await leader.replica!.read(queryOf({ kind: "get", key: "behind" }));
+  };
+  poll(scene, isHeld, () => {
+    if (isHeld()) request(scene.world, "a leader reads with a new lease", read());
   });
+}
+
+/** Looks every millisecond, and calls `then` once `isDone` says so, or after four heartbeats. */
+function poll(scene: Scene, isDone: () => boolean, then: () => void, looks = 4 * HEARTBEAT_MS): void {
+  if (looks === 0 || isDone()) then();
+  else scene.later(1, () => poll(scene, isDone, then, looks - 1));
 }
 
 export const LEASE_FAULTS: readonly Fault[] = [
