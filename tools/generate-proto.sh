@@ -1,5 +1,6 @@
 #!/bin/sh
 # Writes src/transport/proto/gen from src/transport/proto/*.proto. Needs protoc (Debian: protobuf-compiler) and, once, npm.
+# TypeScript 7.1 rejects the type that `useExactTypes` would add.
 set -eu
 cd "$(dirname "$0")"
 [ -x node_modules/.bin/protoc-gen-ts_proto ] || npm install --no-audit --no-fund
@@ -8,9 +9,10 @@ mkdir -p ../src/transport/proto/gen
 protoc --plugin=node_modules/.bin/protoc-gen-ts_proto --proto_path=../src/transport/proto --ts_proto_out=../src/transport/proto/gen \
   --ts_proto_opt=forceLong=bigint,useJsTypeOverride=true,enumsAsLiterals=true,unrecognizedEnum=false \
   --ts_proto_opt=env=both,importSuffix=.js,outputServices=generic-definitions,outputJsonMethods=false \
+  --ts_proto_opt=useExactTypes=false \
   ../src/transport/proto/*.proto
 
-# Four corrections to what ts-proto 2.18.0 writes:
+# Four corrections to what ts-proto 2.23.11 writes:
 # - it forgets the conversion of JS_NUMBER fields inside a oneof (Compare), which does not type-check;
 # - it throws on an int64 beyond 2^53. A client may send the largest int64 as a limit or a revision and must get
 #   the answer for a very large one, so such numbers are cut to the largest safe one (no real one comes near).

@@ -48,8 +48,11 @@ function settingsFor(isDark) {
     startOnLoad: false,
     suppressErrorRendering: true,
     theme: "base",
+    look: "classic",
+    // The default, ELK, is not in the tiny build.
+    layout: "dagre",
     fontFamily,
-    flowchart: { wrappingWidth: 340, rankSpacing: 36 },
+    flowchart: { minNodeWidth: 0, wrappingWidth: 340, rankSpacing: 36 },
     sequence: { mirrorActors: false, diagramMarginX: 8, actorMargin: 24, width: 110, height: 44 },
     themeVariables: {
       darkMode: isDark,

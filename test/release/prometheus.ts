@@ -119,6 +119,7 @@ async function startAll(t: TestContext) {
   };
   await certify(90);
   await outputOf("cc", [
+    "-std=gnu23",
     "-shared",
     "-fPIC",
     "-o",

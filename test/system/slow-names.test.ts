@@ -18,7 +18,7 @@ const env = { LD_PRELOAD: library, FAKE_NAMES: folder, UV_THREADPOOL_SIZE: "1" }
 
 before(async () => {
   const source = join(ROOT, "test/support/fake-names.c");
-  await start("cc", ["-shared", "-fPIC", "-o", library, source, "-ldl"]).succeeded();
+  await start("cc", ["-std=gnu23", "-shared", "-fPIC", "-o", library, source, "-ldl"]).succeeded();
 });
 after(stopAll);
 

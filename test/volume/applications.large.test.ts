@@ -65,7 +65,7 @@ interface MongoClient {
 test("MongoDB, for clients with journal=true", async () => {
   const driver = await libraryFromNpm<{ MongoClient: new (url: string, options: object) => MongoClient }>(
     "mongodb",
-    "7.8.0",
+    "8.0.0",
   );
   async function withDatabase<T>(
     address: string,

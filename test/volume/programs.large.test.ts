@@ -105,7 +105,7 @@ test("Verdaccio, an npm registry in Node.js, with uploaded packages", async () =
     }),
   );
   await survivesItsOwners({
-    script: `sed "s|VOLUME|$0|" ${config} >${config}.yaml; exec ${await fromNpm("verdaccio", "6.1.6")} --config ${config}.yaml --listen 127.0.0.1:${Port.command}`,
+    script: `sed "s|VOLUME|$0|" ${config} >${config}.yaml; exec ${await fromNpm("verdaccio", "6.10.4")} --config ${config}.yaml --listen 127.0.0.1:${Port.command}`,
     async write(address, id) {
       const name = `package-${id}`;
       const bytes = archiveOf(id);

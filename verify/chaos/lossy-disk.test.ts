@@ -34,7 +34,7 @@ int main(void) {
 test("a signal handler can read while its thread is reading, as libuv's does when a child process ends", () => {
   const folder = scratchFolder();
   const program = join(folder, "program");
-  execFileSync("cc", ["-x", "c", "-o", program, "-"], { input: READS_IN_HANDLER });
+  execFileSync("cc", ["-std=gnu23", "-x", "c", "-o", program, "-"], { input: READS_IN_HANDLER });
   const env = watchedEnvironment(compileLossyDisk(folder), watchedIn(folder, "member"), []);
   const { status, signal } = spawnSync(program, { env, timeout: 60_000, killSignal: "SIGKILL" });
   assert.deepEqual({ status, signal }, { status: 0, signal: null });

@@ -18,6 +18,7 @@ export function compileLossyDisk(folder: string): string {
     throw new Unsuitable("chaos needs Linux: it watches files with LD_PRELOAD");
   const library = join(folder, "lossy-disk.so");
   const args = [
+    "-std=gnu23",
     "-O2",
     "-Wall",
     "-Wextra",
@@ -36,7 +37,7 @@ export function compileLossyDisk(folder: string): string {
     if ((error as NodeJS.ErrnoException | undefined)?.code === "ENOENT") continue;
     if (status === 0) return library;
     throw new Unsuitable(
-      `${compiler} cannot compile lossy-disk.c in ${SOURCES}: install gcc and libc6-dev\n${stderr}`,
+      `${compiler} cannot compile lossy-disk.c in ${SOURCES}: install GCC 16 and libc6-dev\n${stderr}`,
     );
   }
   throw new Unsuitable("chaos needs a C compiler: install gcc and libc6-dev");

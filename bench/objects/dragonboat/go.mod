@@ -1,7 +1,7 @@
 // A module of its own, so that the tests need not download and compile dragonboat.
 module synod/bench/dragonboat
 
-go 1.26.0
+go 1.27.0
 
 require github.com/lni/dragonboat/v4 v4.0.0-20221229082114-168790480b9e
 
@@ -27,6 +27,7 @@ require (
 	github.com/hashicorp/go-sockaddr v1.0.0 // indirect
 	github.com/hashicorp/golang-lru v0.5.1 // indirect
 	github.com/hashicorp/memberlist v0.3.1 // indirect
+	github.com/klauspost/compress v1.11.13 // indirect
 	github.com/kr/pretty v0.3.0 // indirect
 	github.com/kr/text v0.2.0 // indirect
 	github.com/lni/goutils v1.3.1-0.20220604063047-388d67b4dbc4 // indirect

@@ -49,7 +49,8 @@ for (const actions of [["push"], ["generate", "migrate"]])
   });
 
 test("SQLAlchemy and Alembic rebuild a parent table on the port", async (t) => {
-  const python = join(await pythonEnvironment(`${HERE}/requirements.txt`), "bin/python");
+  // Debian's Python, because libsql-experimental has no build for 3.14 or later.
+  const python = join(await pythonEnvironment(`${HERE}/requirements.txt`, ["/usr/bin"]), "bin/python");
   const project = await projectOf(t, "alchemy.py");
   const [engine, migrating] = blocksOf(GUIDE, "python");
   project.write("guide.py", engine!);

@@ -16,7 +16,7 @@ import {
 } from "../trial.js";
 
 const FOLDER = join(ROOT, "test/programs/jetcd");
-const ADVICE = "install Debian's maven and default-jdk-headless";
+const ADVICE = "install Java 25 and Maven 3.10";
 
 /** Returns their class path. */
 async function fetchLibraries(): Promise<string> {
@@ -27,7 +27,7 @@ async function fetchLibraries(): Promise<string> {
 }
 
 async function run(trial: Trial): Promise<void> {
-  const program = ["--class-path", await fetchLibraries(), join(FOLDER, "Steps.java")];
+  const program = ["--source", "25", "--class-path", await fetchLibraries(), join(FOLDER, "Steps.java")];
   const { cluster, urls, user, files } = await startSecuredCluster(trial, "java");
   const args = [...program, urls.join(","), user.name, user.password, files.ca, files.cert, files.key];
   const java = start(findProgram("java", ADVICE), args, { input: "" });

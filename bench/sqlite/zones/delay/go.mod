@@ -1,3 +1,3 @@
 module synod/bench/delay
 
-go 1.26
+go 1.27
