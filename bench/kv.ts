@@ -42,7 +42,7 @@ async function run(open: () => Promise<RecordStore>, keys: number, seed: number)
   delay.enable();
   const before = process.cpuUsage();
   let commit: Promise<void> | null = null;
-  for (let done = 0; done < puts; ) {
+  for (let done = 0; done < puts;) {
     for (let i = 0; i < PUTS_PER_TURN; i += 1, done += 1) {
       machine.apply(machine.decode(machine.encode(commandOf(random, keys, value))));
     }

@@ -32,7 +32,7 @@ const USAGE = `npm run bench -- [--seconds N] [--trials N] [--part PART]
   --part PART     only puts, embedded or failover
 
 npm run bench -- all
-  every figure of docs/performance.md; needs Node.js 24 and takes about two hours
+  every figure of docs/performance.md; takes about two hours
 
 npm run bench -- chart [--from DIR]
   draws docs/against-etcd.svg from bench/chart/recorded.json; measures nothing

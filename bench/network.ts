@@ -79,7 +79,7 @@ async function measure(network: TcpNetwork, perTurn: number, count: () => Promis
   const before = await count();
   const cpuBefore = cpuMs();
   const start = performance.now();
-  for (let slot = 1; performance.now() - start < SECONDS * 1000; ) {
+  for (let slot = 1; performance.now() - start < SECONDS * 1000;) {
     for (let i = 0; i < perTurn; i += 1, slot += 1) {
       const message: PeerMessage = {
         kind: "accept",

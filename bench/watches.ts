@@ -74,7 +74,7 @@ async function deliver(endpoint: string, count: number, seconds: number): Promis
   const request = putOf("watched");
   const times: number[] = [];
   const startedAt = performance.now();
-  for (const end = startedAt + seconds * 1000; performance.now() < end; ) {
+  for (const end = startedAt + seconds * 1000; performance.now() < end;) {
     const since = performance.now();
     const told = watches.until(watches.received + count);
     const { onResponse } = watches;

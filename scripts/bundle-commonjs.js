@@ -32,7 +32,7 @@ copyAll((name) => {
     sourcefile: `${home}/${name}.js`,
     format: "cjs",
     platform: "node",
-    target: "node20.19",
+    target: "node24",
     supported: { "dynamic-import": false },
     // It would crash programs that are bundled as CommonJS, too.
     logOverride: { "empty-import-meta": "error" },

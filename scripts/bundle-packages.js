@@ -80,7 +80,7 @@ async function bundleAll(specifiers, banner) {
     splitting: true,
     format: "esm",
     platform: "node",
-    target: "node20.19",
+    target: "node24",
     banner: { js: banner },
     // Optional for lmdb, and only for values in MessagePack.
     external: ["msgpackr-extract"],

@@ -70,11 +70,13 @@ const bundle = (modules) =>
     splitting: true,
     format: "esm",
     platform: "node",
-    target: "node20.19",
+    target: "node24",
     // Packages are either bundled already, or installed beside Synod.
     packages: "external",
     external: ["./src/packages/*"],
     plugins: [requiring, sharingBase(modules)],
+    // The bundles of packages import esbuild's helpers, even those that use none of them.
+    logOverride: { "ignored-bare-import": "silent" },
     logLevel: "warning",
     metafile: true,
     write: false,

@@ -72,8 +72,7 @@ function isInstalled() {
  * loads.)
  */
 function install() {
-  // npm would warn that SQLite's package asks for Node.js 22, although we take only its WebAssembly binary.
-  const options = ["--include=dev", "--no-audit", "--no-fund", "--loglevel=error"];
+  const options = ["--include=dev", "--no-audit", "--no-fund"];
   if (isLockCurrent()) options.push("--no-save"); // leaves the lock alone
   // On Windows, npm is a batch file, which only a shell can run.
   run(`npm install ${options.join(" ")}`, [], { shell: true, env: { ...process.env, [STARTED_HERE]: "1" } });

@@ -13,7 +13,7 @@ export async function singlePage(folder, define = {}) {
     write: false,
     outdir: "page",
     format: "iife",
-    target: "es2023",
+    target: "es2025",
     tsconfig: `${folder}/tsconfig.json`,
     define,
     metafile: true,

@@ -7,7 +7,6 @@ import { run } from "node:test";
 import { spec } from "node:test/reporters";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { suiteOf, TEST_SUITES } from "../dist/test/support/suites.js";
-import { HAS_SQLITE, installNewerNode } from "./sqlite-node.js";
 
 /** These start first, in this order, so that no core is idle while a long one finishes. */
 const LONGEST = [
@@ -42,12 +41,6 @@ const TIMEOUT_MS = 900_000;
 
 const rankOf = (file) => [...LONGEST, ""].findIndex((part) => file.includes(part));
 
-/** Tests with these words in their path need `node:sqlite`. For those in src/, another driver will do. */
-const canRun = (file) =>
-  !/sqlite|drizzle|objects|wallets|products/.test(file) ||
-  HAS_SQLITE ||
-  (process.env.TEST_SQLITE_DRIVER !== undefined && /src\/(sqlite|drizzle|objects)\//.test(file));
-
 /** A hook outside any `describe` would also run for the tests of other files. */
 const mayShare = (file) =>
   suiteOf(file) === "quick" && !/^(before|after)(Each)?\(/m.test(readFileSync(file, "utf8"));
@@ -60,7 +53,7 @@ function modulesFor(files, folder) {
   const groups = [];
   const lastByKey = new Map();
   for (const file of files) {
-    const key = mayShare(file) ? `${dirname(file)} ${canRun(file)}` : file;
+    const key = mayShare(file) ? dirname(file) : file;
     if ((lastByKey.get(key)?.length ?? FILES_IN_PROCESS) === FILES_IN_PROCESS) {
       lastByKey.set(key, []);
       groups.push(lastByKey.get(key));
@@ -71,7 +64,7 @@ function modulesFor(files, folder) {
     const name = join(folder, group[0].replaceAll("/", "-"));
     const module =
       group.length === 1 ? group[0] : importing(group, `${name}-and-${group.length - 1}-more.mjs`);
-    return [canRun(group[0]) ? module : onNewerNode(module, `${name}-on-newer-node.mjs`), group];
+    return [module, group];
   });
   return new Map(entries);
 }
@@ -79,19 +72,6 @@ function modulesFor(files, folder) {
 /** Writes a module that imports `files`, and returns its path. */
 function importing(files, path) {
   writeFileSync(path, files.map((file) => `import ${JSON.stringify(pathToFileURL(file))};\n`).join(""));
-  return path;
-}
-
-/**
- * Writes a module that runs `module` on the newer Node.js, and returns its path. That process inherits the output, on
- * which tests report to this runner, so both versions share one queue and one summary.
- */
-function onNewerNode(module, path) {
-  const lines = [
-    `import { runOnNewerNode } from ${JSON.stringify(new URL("sqlite-node.js", import.meta.url))};`,
-    `process.exitCode = await runOnNewerNode([${JSON.stringify(module)}]);`,
-  ];
-  writeFileSync(path, lines.join("\n"));
   return path;
 }
 
@@ -113,14 +93,10 @@ if (chosen.length === 0) {
   process.exit(2);
 }
 
-if (!chosen.every(canRun)) installNewerNode();
 const folder = mkdtempSync(join(tmpdir(), "synod-tests-"));
 process.on("exit", () => rmSync(folder, { recursive: true, force: true }));
-// From Node.js 22 on, the many processes and threads of the tests then compile each module only once.
+// The many processes and threads of the tests then compile each module only once.
 process.env.NODE_COMPILE_CACHE ??= join(folder, "compiled");
-// With this variable, Node.js 20 parses all root certificates at every start. These suites download nothing.
-if (chosen.every((file) => ["quick", "search"].includes(suiteOf(file))))
-  delete process.env.NODE_EXTRA_CA_CERTS;
 
 // CI names a file, and lists the slowest tests from it. Tests that start this runner must not add theirs.
 const timesFile = process.env.TEST_TIMES_FILE;

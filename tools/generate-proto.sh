@@ -1,6 +1,5 @@
 #!/bin/sh
 # Writes src/transport/proto/gen from src/transport/proto/*.proto. Needs protoc (Debian: protobuf-compiler) and, once, npm.
-# TypeScript 7.1 rejects the type that `useExactTypes` would add.
 set -eu
 cd "$(dirname "$0")"
 [ -x node_modules/.bin/protoc-gen-ts_proto ] || npm install --no-audit --no-fund
@@ -9,7 +8,6 @@ mkdir -p ../src/transport/proto/gen
 protoc --plugin=node_modules/.bin/protoc-gen-ts_proto --proto_path=../src/transport/proto --ts_proto_out=../src/transport/proto/gen \
   --ts_proto_opt=forceLong=bigint,useJsTypeOverride=true,enumsAsLiterals=true,unrecognizedEnum=false \
   --ts_proto_opt=env=both,importSuffix=.js,outputServices=generic-definitions,outputJsonMethods=false \
-  --ts_proto_opt=useExactTypes=false \
   ../src/transport/proto/*.proto
 
 # Four corrections to what ts-proto 2.23.11 writes:

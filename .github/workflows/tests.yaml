@@ -23,7 +23,7 @@ jobs:
     timeout-minutes: 60
     # .ci/run expects Debian and root. The tests of deploy/ create namespaces.
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --init --privileged
     steps:
       - uses: actions/checkout@v5

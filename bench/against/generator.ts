@@ -104,7 +104,7 @@ async function callUntil(
   }: DifferingRequests,
   times: number[],
 ): Promise<void> {
-  for (let since = performance.now(), dueAt = since; since < end && !isOver(); ) {
+  for (let since = performance.now(), dueAt = since; since < end && !isOver();) {
     const timeoutMs = least + Math.random() * (most - least);
     await client.unary(path, next(), { timeoutMs, metadata });
     const now = performance.now();

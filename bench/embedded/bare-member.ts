@@ -38,7 +38,7 @@ async function follow(): Promise<void> {
       }
       isWriting = false;
     };
-    socket.on("data", (bytes) => {
+    socket.on("data", (bytes: Buffer<ArrayBuffer>) => {
       received = received.length === 0 ? bytes : Buffer.concat([received, bytes]);
       void work();
     });

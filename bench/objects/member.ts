@@ -126,7 +126,7 @@ const requests = {
   /** The sorted times of one client's commands, for `ms`, and until that many alarms have run. */
   async latencies(ms: number, alarms: number): Promise<number[]> {
     const times: number[] = [];
-    for (const end = performance.now() + ms; performance.now() < end || rung < alarms; ) {
+    for (const end = performance.now() + ms; performance.now() < end || rung < alarms;) {
       const before = performance.now();
       await addToAny(10_000);
       times.push(performance.now() - before);

@@ -127,7 +127,7 @@ export async function putUntil(
   };
   const startedAt = performance.now();
   const workers = Array.from({ length: inFlight }, worker);
-  for (let sent = 0; rate > 0 && !isOver; ) {
+  for (let sent = 0; rate > 0 && !isOver;) {
     const due = ((performance.now() - startedAt) * rate) / 1000;
     for (; sent < due && outstanding < MOST_IN_FLIGHT; sent += 1) void one();
     sent = Math.max(sent, Math.floor(due));

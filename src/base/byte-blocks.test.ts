@@ -4,8 +4,8 @@ import { test } from "node:test";
 import { fc } from "../../test/support/seeded.js";
 import { ByteBlocks } from "./byte-blocks.js";
 
-test("arrays of any length start as zeros and never overlap", () => {
-  fc.assert(
+test("arrays of any length start as zeros and never overlap", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(20_000), { maxLength: 40, size: "max" }), (lengths) => {
       const blocks = new ByteBlocks();
       const all = lengths.map((length, i) => {

@@ -14,7 +14,7 @@ test("known values", () => {
   assert.equal(crc32(new Uint8Array(32).fill(0xff)), 0xff6cab0b);
 });
 
-test("agrees with a bit-by-bit implementation, for any start and length", () => {
+test("agrees with a bit-by-bit implementation, for any start and length", async () => {
   const slow = (bytes: Uint8Array) => {
     let crc = 0xffffffff;
     for (const byte of bytes) {
@@ -28,7 +28,7 @@ test("agrees with a bit-by-bit implementation, for any start and length", () => 
     fc.uint8Array({ maxLength: 100 }),
     fc.uint8Array({ minLength: 400, maxLength: 2000 }),
   );
-  fc.assert(
+  await fc.assert(
     fc.property(some, fc.nat(2000), fc.nat(2000), (bytes, a, b) => {
       const from = Math.min(a, bytes.length);
       const to = Math.max(from, Math.min(b, bytes.length));

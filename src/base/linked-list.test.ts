@@ -8,9 +8,9 @@ interface Entry extends Linked<Entry> {
   readonly id: number;
 }
 
-test("it keeps the order of a Set, also if a loop deletes the entry that it has got", () => {
+test("it keeps the order of a Set, also if a loop deletes the entry that it has got", async () => {
   const step = fc.oneof(fc.nat(7), fc.array(fc.nat(7)));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { maxLength: 60, size: "max" }), (steps) => {
       const entries = Array.from({ length: 8 }, (_, id): Entry => ({ id, previous: null, next: null }));
       const list = new LinkedList<Entry>();

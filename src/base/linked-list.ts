@@ -33,7 +33,7 @@ export class LinkedList<Entry extends Linked<Entry>> {
 
   /** The loop may delete the entry that it has got, but no other. */
   *[Symbol.iterator](): Generator<Entry, void> {
-    for (let entry = this.first; entry !== null; ) {
+    for (let entry = this.first; entry !== null;) {
       const { next } = entry;
       yield entry;
       entry = next;

@@ -16,11 +16,11 @@ test("lone surrogates are encoded as U+FFFD, and everything else unchanged", () 
   for (const [text, bytes] of cases) assert.deepEqual([...encodeUtf8(text)], bytes);
 });
 
-test("text survives encoding and decoding, including a byte order mark", () => {
+test("text survives encoding and decoding, including a byte order mark", async () => {
   for (const text of ["\ufeff", "\ufeff{}", "a\ufeff", "x".repeat(100_000), "€".repeat(100_000)]) {
     assert.equal(decodeUtf8(encodeUtf8(text)), text);
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (text) => {
       assert.equal(decodeUtf8(encodeUtf8(text)), text);
     }),
@@ -43,10 +43,10 @@ test("bytes that are not valid UTF-8 give null", () => {
   }
 });
 
-test("short and long bytes, from any place on, give what the platform's decoder gives", () => {
+test("short and long bytes, from any place on, give what the platform's decoder gives", async () => {
   const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
   const text = fc.string({ unit: "binary", maxLength: 30, size: "max" }).map(encodeUtf8);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(text, fc.uint8Array()), fc.nat(20), (bytes, from) => {
       const rest = bytes.subarray(from);
       assert.equal(decodeUtf8(bytes, from), isUtf8(rest) ? decoder.decode(rest) : null);

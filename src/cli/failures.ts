@@ -22,7 +22,7 @@ export const REMOVED_STATUS = 3;
 
 const MISSING_STORE =
   "this command needs the package lmdb, whose native part is not installed. It is an optional dependency: reinstall " +
-  "Synod without --omit=optional. If there is none for this platform, build lmdb 3.5.9 and set LMDB_PREBUILD to its folder";
+  "Synod without --omit=optional. If there is none for this platform, build lmdb 3.5.12 and set LMDB_PREBUILD to its folder";
 
 /** Turns an error about a file, or the absence of lmdb, into a `CommandFailed`. Returns others as they are. */
 export function explained(error: unknown): unknown {

@@ -29,7 +29,7 @@ export interface ObjectOptions<Types extends ObjectTypes> {
   readonly objects: Types;
   /** How many objects stay in memory. One of more than 512 bytes counts as several. Default: 20,000. */
   readonly cacheSize?: number | undefined;
-  /** What better-sqlite3 exports. Default: `node:sqlite`, which needs Node.js 22.16 or later. */
+  /** What better-sqlite3 exports. Default: `node:sqlite`. */
   readonly driver?: SqliteDriver | undefined;
 }
 

@@ -327,7 +327,7 @@ export class Cluster {
     const { queue } = this.time;
     const until = queue.now + SETTLING_MS;
     let busyLooks = 0;
-    for (let before = -1, chosenBefore = 0; ; ) {
+    for (let before = -1, chosenBefore = 0; ;) {
       const statuses = this.#statuses;
       const slot = commonSlot(statuses);
       const chosen = Math.max(0, ...statuses.map(({ chosenUpTo }) => chosenUpTo));

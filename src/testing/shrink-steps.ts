@@ -12,7 +12,7 @@ export async function shrinkSteps<Step, Failure>(
 ): Promise<{ readonly steps: readonly Step[]; readonly failure: Failure }> {
   let best = { steps, failure };
   let runs = 0;
-  for (let size = Math.ceil(steps.length / 2); size > 0 && runs < MOST_RUNS; ) {
+  for (let size = Math.ceil(steps.length / 2); size > 0 && runs < MOST_RUNS;) {
     let isSmaller = false;
     // From the end, because late steps are usually not needed.
     for (let end = best.steps.length; end > 0 && runs < MOST_RUNS; end -= size) {

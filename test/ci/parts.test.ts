@@ -14,7 +14,7 @@ const ALL = planFor([...PARTS.keys()]);
 const STEPS = [...ALL.foreground, ...ALL.background];
 
 test("every file of tests is quick, or belongs to the core or a shift", () => {
-  assert.ok(CORE.commands.includes("on_node20 npm test"));
+  assert.ok(CORE.commands.includes("npm test"));
   assert.deepEqual(
     slowTests().filter((path) => claimOn(path) === undefined),
     [],

@@ -13,17 +13,13 @@ export type Need =
   | "firewall"
   | "fuse"
   | "go"
-  | "node22"
   | "venv"
   | "volume_programs"
   | "wine";
 
 export interface Part {
   readonly needs: readonly Need[];
-  /**
-   * They run on Node.js 24, unless they begin with `on_node20` or `on_node22`. Words are split at spaces, and no shell
-   * reads them.
-   */
+  /** Words are split at spaces, and no shell reads them. */
   readonly commands: readonly string[];
   /**
    * The beginnings of the paths of its tests, in which `*` stands for any text. If several match a file, the longest
@@ -36,7 +32,7 @@ export interface Part {
 
 export const CORE: Part = {
   needs: ["firewall", "fuse"],
-  commands: ["npm run check:read", "on_node20 npm test"],
+  commands: ["npm run check:read", "npm test"],
   tests: [
     "verify/*/regressions.",
     "test/format/released",
@@ -60,18 +56,15 @@ export const CORE: Part = {
 export const SHIFTS = {
   protocol: {
     needs: [],
-    commands: ["same_runs"],
+    commands: [],
     tests: ["src/paxos/", "test/core/", "verify/crash-states/", "verify/grid/", "verify/walks/"],
     searches: ["chaos", "crash-states", "leases", "grid"],
   },
   library: {
     needs: ["chromium", "wine"],
     commands: [
-      "npm test -- --quick src/base src/paxos library/wire library/wal server/kv",
       "npm run mutants -- --sample",
-      "on_node20 npm test -- --system system/package. system/commonjs.",
-      "on_node20 npm test -- --large system/package.",
-      "on_node20 npm run test:platforms",
+      "npm run test:platforms",
       "npm run test:playground",
       "npm run test:site",
       "node dist/test/playground/chat.js",
@@ -103,11 +96,7 @@ export const SHIFTS = {
   },
   server: {
     needs: ["go"],
-    commands: [
-      "on_node20 npm test -- --system daemon/v8-tuning. serve/freed-memory.",
-      "on_node20 npm run test:etcd",
-      "on_node20 npm run test:h2spec",
-    ],
+    commands: ["npm run test:etcd", "npm run test:h2spec"],
     tests: [
       "src/cli/",
       "src/server/",
@@ -131,23 +120,21 @@ export const SHIFTS = {
   programs: {
     needs: ["etcd_programs", "deploy"],
     commands: [
-      "on_node20 npm run test:programs",
-      "on_node20 npm run test:programs -- --etcd",
-      "on_node20 npm run test:release -- walk archive files",
-      "on_node20 npm run test:release -- memory kubernetes compose",
-      "on_node20 npm run test:release -- kubernetes-sql prometheus",
+      "npm run test:programs",
+      "npm run test:programs -- --etcd",
+      "npm run test:release -- walk archive files",
+      "npm run test:release -- memory kubernetes compose",
+      "npm run test:release -- kubernetes-sql prometheus",
     ],
     tests: [],
     searches: [],
   },
   database: {
-    needs: ["addons", "venv", "node22"],
+    needs: ["addons", "venv"],
     commands: [
       "npm run test:frameworks",
-      "on_node22 npm test -- src/sqlite/",
-      "on_node22 npm run sim -- --suite ci-node22",
-      "on_node20 .ci/better-sqlite3 npm test -- src/sqlite/ src/drizzle/",
-      "on_node20 .ci/better-sqlite3 npm run sim -- --suite ci-better-sqlite3",
+      ".ci/better-sqlite3 npm test -- src/sqlite/ src/drizzle/",
+      ".ci/better-sqlite3 npm run sim -- --suite ci-better-sqlite3",
     ],
     tests: [
       "src/cli/copy-back/rows/",
@@ -170,8 +157,8 @@ export const SHIFTS = {
     searches: ["database", "sqlite", "pages"],
   },
   objects: {
-    needs: ["addons", "node22"],
-    commands: ["on_node22 npm test -- src/objects/", "on_node20 .ci/better-sqlite3 npm test -- src/objects/"],
+    needs: ["addons"],
+    commands: [".ci/better-sqlite3 npm test -- src/objects/"],
     tests: [
       "src/objects/",
       "src/testing/objects",

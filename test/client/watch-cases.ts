@@ -20,7 +20,7 @@ async function count(client: Client, isOver: () => boolean): Promise<number> {
   for (let i = 0; ; i += 1) {
     const before = compare("number").value("=", String(i - 1));
     const condition = i === 0 ? compare("number").missing() : before;
-    for (let isStored = false; !isStored; ) {
+    for (let isStored = false; !isStored;) {
       const put = client
         .txn()
         .if(condition)

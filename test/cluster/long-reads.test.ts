@@ -31,7 +31,7 @@ test("a machine gets the abort signal of a read and can stop", async () => {
 
 test("a long read ends with `Closed` when its replica is closed", async () => {
   let isSlow = false;
-  const turn = () => (isSlow ? new Promise<void>(setImmediate) : Promise.resolve());
+  const turn = () => (isSlow ? new Promise<void>((resolve) => setImmediate(resolve)) : Promise.resolve());
   const machine = () => KvMachine.open(new MemoryRecordStore(undefined, turn));
   const cluster = new MemoryCluster({ replicas: 1, machine });
   await cluster.startAll();

@@ -104,7 +104,7 @@ async function faults(): Promise<{
     machine: async (id) => {
       const medium = media.get(id) ?? new MemoryMedium();
       media.set(id, medium);
-      const store = new MemoryRecordStore(medium, () => new Promise(setImmediate));
+      const store = new MemoryRecordStore(medium, () => new Promise((resolve) => setImmediate(resolve)));
       stores.set(id, store);
       const machine = await KvMachine.open(store);
       machines.set(id, machine);

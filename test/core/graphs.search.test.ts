@@ -18,7 +18,7 @@ const PAIRS: readonly (readonly [ReplicaId, ReplicaId])[] = [1, 2, 3, 4].flatMap
 
 function isConnected(edges: number): boolean {
   const reached = new Set([1]);
-  for (let grown = true; grown; ) {
+  for (let grown = true; grown;) {
     grown = false;
     for (const [at, [a, b]] of PAIRS.entries()) {
       if ((edges & (1 << at)) === 0 || reached.has(a) === reached.has(b)) continue;

@@ -50,7 +50,7 @@ test("the handshake over TCP", async (t) => {
     const { socket } = new RawPeer(lab.portOf(to));
     t.after(() => socket.destroy());
     let received = "";
-    socket.on("data", (chunk) => {
+    socket.on("data", (chunk: Buffer) => {
       received += hex(chunk);
     });
     return async (sent: string, expected: string) => {

@@ -23,7 +23,7 @@ export function flipRecord(bytes: Uint8Array, segment: number): void {
   const view = viewOf(bytes);
   let link: number | null = null;
   let isFlipped = false;
-  for (let at = 512; ; ) {
+  for (let at = 512; ;) {
     const header = readHeader(bytes, at, segment);
     if (header === null) break;
     if (!isFlipped && header.records > 0) {

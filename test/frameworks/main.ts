@@ -1,4 +1,4 @@
-// Follows docs/database/frameworks.md. It needs Node.js 24.
+// Follows docs/database/frameworks.md.
 
 import assert from "node:assert/strict";
 import { cpSync, existsSync, mkdirSync, readFileSync, unlinkSync, writeFileSync } from "node:fs";

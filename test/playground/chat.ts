@@ -1,4 +1,4 @@
-// examples/chat as three processes, with two real browsers. It needs Node.js 24.
+// examples/chat as three processes, with two real browsers.
 import assert from "node:assert/strict";
 import { once } from "node:events";
 import { test } from "node:test";

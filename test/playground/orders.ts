@@ -1,4 +1,4 @@
-// examples/orders as three processes, with two real browsers. It needs Node.js 24.
+// examples/orders as three processes, with two real browsers.
 import assert from "node:assert/strict";
 import { cpSync } from "node:fs";
 import { join } from "node:path";

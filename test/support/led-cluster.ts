@@ -7,9 +7,7 @@ export interface Add {
   readonly add: number;
 }
 type Logged =
-  | (Add & { readonly ballot?: number | undefined })
-  | { readonly begin: number }
-  | { readonly raise: number };
+  (Add & { readonly ballot?: number | undefined }) | { readonly begin: number } | { readonly raise: number };
 type Question = "total" | "begun";
 
 /** `version`: of this program's machine. */

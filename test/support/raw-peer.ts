@@ -18,7 +18,7 @@ export class RawPeer {
     this.isClosed = false;
     const parser = new FrameParser(MAX_FRAME_BYTES);
     this.socket = connect({ host: "127.0.0.1", port, noDelay: true });
-    this.socket.on("data", (chunk) => {
+    this.socket.on("data", (chunk: Buffer) => {
       parser.push(chunk);
       for (let payload = parser.next(); payload !== null; payload = parser.next())
         this.payloads.push(payload);

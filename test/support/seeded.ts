@@ -1,5 +1,5 @@
 // The seed of the tests that draw at random. It is fixed, so that a run can be repeated; `SEED` chooses another one.
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 export const SEED: number = Number(process.env.SEED ?? 1);
 

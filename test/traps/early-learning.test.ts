@@ -118,7 +118,7 @@ test("L7: a follower also learns early what the leader's own program proposes fo
   assert.deepEqual([sendsVote("y"), sendsVote("z")], [true, false]);
 });
 
-/** Replica 2 writes so often, and `reader` reads during every `nth` write. Returns whether each got the leader's vote. */
+/** Replica 2 writes, and `reader` reads during every `nth` write. Returns whether each got the leader's vote. */
 function writeBesideReads(cluster: Cluster, writes: number, reader: number, nth: number): boolean[] {
   return Array.from({ length: writes }, (_, i) => {
     const hasVote = forward(cluster, `at ${cluster.core(1).chosenUpTo}`);

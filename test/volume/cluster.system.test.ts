@@ -119,7 +119,10 @@ test("three supervisors", (t) =>
           await once(socket, "data");
           const mend = hosts.isolate(owner);
           const received: Buffer[] = [];
-          const [error] = await once(socket.on("data", (bytes) => received.push(bytes)).end("lost"), "error");
+          const [error] = await once(
+            socket.on("data", (bytes: Buffer) => received.push(bytes)).end("lost"),
+            "error",
+          );
           assert.deepEqual([error.code, received], ["ECONNRESET", []]);
           await hosts.owner(others(owner));
           mend();

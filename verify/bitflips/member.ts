@@ -117,7 +117,7 @@ async function live(plan: MemberPlan): Promise<void> {
     answer(replica, order).then(
       (value) => {
         report({ kind: "done", number, value });
-        if (order.kind === "stop") process.disconnect();
+        if (order.kind === "stop") process.disconnect!();
       },
       (error: Error) => report({ kind: "failed", number, name: error.name, text: error.message }),
     );

@@ -49,8 +49,7 @@ export interface Entry {
 }
 
 type Told =
-  | { readonly kind: "fault"; readonly text: string }
-  | { readonly kind: "mapped"; readonly file: number };
+  { readonly kind: "fault"; readonly text: string } | { readonly kind: "mapped"; readonly file: number };
 
 export type JournalRecord = Write | Sync | SyncRange | EntryChange | Told;
 

@@ -113,7 +113,7 @@ export async function describeLog(wal: Wal, shown: Shown): Promise<Pick<Found, "
   const lines: { readonly slot: Slot; readonly line: string }[] = [];
   const tell = (slot: Slot, ballot: Ballot | null, value: Uint8Array) =>
     lines.push({ slot, line: describeSlot(slot, ballot, value) });
-  for (let at = shown.compactedUpTo + 1; at <= shown.chosenUpTo; ) {
+  for (let at = shown.compactedUpTo + 1; at <= shown.chosenUpTo;) {
     const entries = await wal.readChosen(at, ALL_BYTES);
     if (entries.length === 0) break;
     for (const { slot, value } of entries) tell(slot, null, value);

@@ -40,7 +40,7 @@ export function* choicesOf(places: readonly Place[], most: number, random: Rando
     if (seen.size >= most) return;
     if (isNew(choice)) yield choice;
   }
-  for (let misses = 0; seen.size < most && misses < MOST_REPEATS; ) {
+  for (let misses = 0; seen.size < most && misses < MOST_REPEATS;) {
     const choice = drawChoice(places, random);
     if (isNew(choice)) {
       misses = 0;

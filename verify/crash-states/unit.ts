@@ -98,7 +98,7 @@ export class Unit {
     const life = await recordLives(scene, earlier, this.#random, this.#sectors);
     const walk = new Walk(life.recording, life, this.#sectors);
     const { length } = life.recording.steps;
-    for (let isLast = false; !isLast; ) {
+    for (let isLast = false; !isLast;) {
       if (walk.isAtPoint && walk.at >= life.from && this.#outcomes.size < this.#options.most) {
         const what = await this.#tryPoint(scene, life, walk);
         if (what !== null) return what;

@@ -123,7 +123,7 @@ export async function untilMended(world: DatabaseCluster, reach: Reach): Promise
   };
   const deadline = world.time.now() + 60_000;
   // The first scrub may begin in the middle.
-  for (let goodLooks = 0; goodLooks < 2; ) {
+  for (let goodLooks = 0; goodLooks < 2;) {
     assert.ok(
       world.time.now() < deadline,
       "recovers: the replicas are not well a minute after the last fault",

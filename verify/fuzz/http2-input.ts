@@ -20,7 +20,7 @@ export function http2Input(dice: Dice): Buffer[] {
   const table = new HeaderTable(dice);
   const streams = dice.several(1, 4, (i) => framesOfStream(2 * i + 1, table, dice));
   const frames = [latin1(PREFACE), frame(FrameKind.settings, 0, 0, NO_BYTES)];
-  for (let begun = 0; streams.some(({ length }) => length > 0); ) {
+  for (let begun = 0; streams.some(({ length }) => length > 0);) {
     // Streams begin in the order of their ids, in which their header blocks were encoded.
     const at = dice.below(Math.min(begun + 1, streams.length));
     begun = Math.max(begun, at + 1);

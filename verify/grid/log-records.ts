@@ -53,7 +53,7 @@ function* batchesOf(disk: MemoryDisk) {
   for (const segment of segmentsAmong(disk.names())) {
     const file = segmentName(segment);
     const bytes = disk.bytesOf(file);
-    for (let at = FIRST_BATCH; at < bytes.length; ) {
+    for (let at = FIRST_BATCH; at < bytes.length;) {
       const batch = readHeader(bytes, at, segment);
       if (batch === null) break;
       yield { file, bytes, batch };

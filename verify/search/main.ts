@@ -3,14 +3,11 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { CommanderError } from "commander";
 import { CommandFailed } from "../../src/cli/failures.js";
-import { ROOT } from "../../test/support/checkout.js";
 import { NO_SCENARIO } from "../scenario.js";
 import { Campaign } from "./campaign.js";
-import { HAS_SQLITE } from "./has-sqlite.js";
 import { readOptions, refuse, USAGE } from "./options.js";
 import { runsOf, SEARCHES, seeded } from "./searches.js";
 import { runOne } from "./single-run.js";
@@ -25,9 +22,7 @@ async function main(args: readonly string[]): Promise<number> {
   const { name, suite, seed, scenario, scenarioFile, check } = options;
   if (suite !== undefined) return runSuite(runsOf(suite), options.list === true);
   if (check !== undefined) return (await import("../sim/cli/check-file.js")).checkFile(check);
-  const { needsSqlite, load } = seeded(name);
-  if (needsSqlite && !HAS_SQLITE) return runNode([join(ROOT, "scripts/with-sqlite.js"), PROGRAM, ...args]);
-  const search = await load(options);
+  const search = await seeded(name).load(options);
   const scenarios = [NO_SCENARIO, ...Object.keys(search.scenarios ?? {})];
   if (scenario !== undefined && !scenarios.includes(scenario))
     refuse(`the search ${name} has no scenario ${scenario}: choose one of ${scenarios.join(", ")}`);

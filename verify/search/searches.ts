@@ -3,23 +3,14 @@
 import type { ScenarioFiles } from "../sim/cli/search.js";
 import type { Search } from "./search.js";
 
-/** Whoever starts a suite provides the Node.js or the driver that its name asks for. */
-export const SUITES = [
-  "check",
-  "ci",
-  "ci-node22",
-  "ci-better-sqlite3",
-  "nightly",
-  "nightly-better-sqlite3",
-] as const;
+/** Whoever starts a suite provides the driver that its name asks for. */
+export const SUITES = ["check", "ci", "ci-better-sqlite3", "nightly", "nightly-better-sqlite3"] as const;
 export type Suite = (typeof SUITES)[number];
 
 interface Listing {
   readonly what: string;
   /** The options of each run in a suite. */
   readonly suites: Partial<Record<Suite, readonly string[]>>;
-  /** It needs `node:sqlite`, or the folder of another driver in TEST_SQLITE_DRIVER. */
-  readonly needsSqlite?: true;
   /** It has real processes or threads, so CI must not starve it, and a seed may not repeat a failure. */
   readonly usesRealTime?: true;
 }
@@ -111,7 +102,6 @@ const SEEDED = {
     what: "openDatabase against native SQLite",
     folders: ["verify/archive", "verify/database", "verify/sim", "verify/sqlite", "verify/world"],
     load: async () => (await import("../database/sql/search.js")).search,
-    needsSqlite: true,
     suites: { check: ["--seeds 1-5"], ci: ["--seeds 1-100"], nightly: [newSeeds(1000)] },
   },
   pages: {
@@ -130,11 +120,9 @@ const SEEDED = {
     what: "named commands and createDatabase against plain SQLite",
     folders: ["verify/sqlite"],
     load: async () => (await import("../sqlite/search.js")).search,
-    needsSqlite: true,
     suites: {
       check: ["--seeds 1-10"],
       ci: ["--seeds 1-160"],
-      "ci-node22": ["--seeds 101-110"],
       "ci-better-sqlite3": ["--seeds 131-140"],
       nightly: [newSeeds(2000)],
       "nightly-better-sqlite3": [newSeeds(500)],
@@ -144,14 +132,12 @@ const SEEDED = {
     what: "only the part of sqlite that has createDatabase",
     folders: ["verify/sqlite"],
     load: async () => (await import("../sqlite/sessions/search.js")).search,
-    needsSqlite: true,
     suites: {},
   },
   objects: {
     what: "objects against a model",
     folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../objects/search.js")).search,
-    needsSqlite: true,
     suites: {
       check: ["--seeds 1-10"],
       ci: ["--seeds 1-100"],
@@ -163,7 +149,6 @@ const SEEDED = {
     what: "the same with shards, on nodes that come and go",
     folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../objects/shards/search.js")).search,
-    needsSqlite: true,
     suites: {
       check: ["--seeds 1-5"],
       ci: ["--seeds 1-60"],
@@ -175,14 +160,12 @@ const SEEDED = {
     what: "a new sharded cluster under a single fault, such as a full disk or a lost zone",
     folders: ["verify/archive", "verify/objects", "verify/server", "verify/sim", "verify/world"],
     load: async () => (await import("../objects/shards/trial-search.js")).search,
-    needsSqlite: true,
     suites: { ci: ["--seeds 1-70"], nightly: [newSeeds(1000)] },
   },
   packs: {
     what: "the database of objects against a map",
     folders: ["verify/packs"],
     load: async () => (await import("../packs/search.js")).search,
-    needsSqlite: true,
     suites: {
       check: ["--seeds 1-10"],
       ci: ["--seeds 1-100"],

@@ -18,7 +18,7 @@ export async function replaceAll(site: Site, operator: Operator): Promise<void> 
   const names = old.map(({ name }) => name);
   log.tell("-", "all machines are replaced");
   site.dns = dice.pick(["true", "frozen"]);
-  for (let hasFailed = false; old.length > 0; ) {
+  for (let hasFailed = false; old.length > 0;) {
     const startsFirst = tolerated === 0 || dice.chance(0.5);
     const isOrderly = tolerated === 0 || dice.chance(0.5);
     const count = 1 + dice.below(Math.min(old.length, startsFirst && isOrderly ? settings.size : tolerated));

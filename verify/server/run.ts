@@ -179,7 +179,7 @@ class Run {
   async #watch(ms: number, isDone: () => boolean): Promise<boolean> {
     const site = this.#site;
     const { log } = site;
-    for (const end = log.now + ms; log.now < end; ) {
+    for (const end = log.now + ms; log.now < end;) {
       await log.sleep(STEP_MS);
       // The operator may remove a voter just when another has lost its vote for being away.
       this.#isShrinking = this.#operator.leaving !== null || (this.#isShrinking && !this.#faults.isWhole);

@@ -469,9 +469,8 @@ class Trial {
 }
 
 test("a machine that crashes, restarts, compacts and moves answers like a model and an undisturbed one", async () => {
-  const property = fc.asyncProperty(
-    fc.array(stepOf, { minLength: 1, maxLength: 150, size: "max" }),
-    (steps) => new Trial().run(steps),
+  const property = fc.property(fc.array(stepOf, { minLength: 1, maxLength: 150, size: "max" }), (steps) =>
+    new Trial().run(steps),
   );
   await fc.assert(property, { numRuns: 80, seed: 20261123 });
 });

@@ -67,7 +67,7 @@ async function starve({ site, machine, isOver }: Patient): Promise<void> {
   machine.start();
   const started = machine.process;
   let hasRejoined = false;
-  for (const end = log.now + REJOIN_TIMEOUT_MS * site.machines.length; !hasRejoined || !isOver(); ) {
+  for (const end = log.now + REJOIN_TIMEOUT_MS * site.machines.length; !hasRejoined || !isOver();) {
     await log.sleep(CPU_QUOTA_MS);
     const life = machine.process?.life;
     if (life !== undefined) life.isPaused = true;

@@ -6,7 +6,7 @@ import { PAGE_SIZE } from "./steps.js";
 export async function* pagesOf(client: Client, prefix: string): AsyncGenerator<readonly KeyValue[]> {
   const to = prefix.slice(0, -1) + String.fromCharCode(prefix.charCodeAt(prefix.length - 1) + 1);
   let revision: number | undefined;
-  for (let from = prefix; ; ) {
+  for (let from = prefix; ;) {
     const page = await client.list({ from, to }, { limit: PAGE_SIZE, revision });
     yield page.kvs;
     if (!page.more) return;

@@ -10,7 +10,7 @@ test("the package agrees with zlib, for any seed, start and length", async () =>
   await useFastChecksums();
   const some = fc.uint8Array({ minLength: 600, maxLength: 5000, size: "max" });
   const seeds = fc.integer({ min: 0, max: 2 ** 32 - 1 });
-  fc.assert(
+  await fc.assert(
     fc.property(some, seeds, fc.nat(64), (bytes, seed, from) => {
       assert.equal(crc32(bytes, seed, from), ofZlib(bytes.subarray(from), seed));
     }),

@@ -19,12 +19,8 @@ const LEAST_GROWTH_BYTES = 64 << 20;
 /** Under a memory limit it grows by at most this part of it, unless that would mean collecting all the time. */
 const MOST_GROWTH_OF_LIMIT = 0.1;
 const LEAST_PERCENT = 5;
-const V8_VERSION = Number.parseInt(process.versions.v8, 10);
-/**
- * V8 otherwise collects the whole heap after every 64 MB of new buffers, however many keys it has to visit. Filling a
- * store then takes quadratic time. Only this version is known to have the flag.
- */
-const COUNTS_BUFFERS = V8_VERSION === 13;
+/** Whether this major version of V8 is known to have the rarer flags in this file. Others might print an error. */
+const HAS_FLAGS = [13, 14].includes(Number.parseInt(process.versions.v8, 10));
 
 /** That of the process's control group in bytes, or 0. Node.js has several ways to say that there is none. */
 export function memoryLimit(): number {
@@ -36,7 +32,9 @@ export function memoryLimit(): number {
 export function keepHeapSmall(memoryLimit = 0): void {
   const options = [...process.execArgv, process.env.NODE_OPTIONS ?? ""];
   if (options.some((option) => /semi[-_]space/.test(option))) return;
-  if (COUNTS_BUFFERS) setFlagsFromString("--external-memory-accounted-in-global-limit");
+  // V8 otherwise collects the whole heap after every 64 MB of new buffers, however many keys it has to visit. Filling
+  // a store then takes quadratic time.
+  if (HAS_FLAGS) setFlagsFromString("--external-memory-accounted-in-global-limit");
   const flags = new Map<string, number>();
   const set = (flag: string, value: number): void => {
     if (flags.get(flag) !== value) setFlagsFromString(`--${flag}=${value}`);
@@ -46,7 +44,7 @@ export function keepHeapSmall(memoryLimit = 0): void {
     const { young, old } = heapBytes();
     // V8 reads the maximum size only when the process starts, but the growth factor every time.
     set("semi-space-growth-factor", 2 * young <= MOST_YOUNG_BYTES ? 2 : 1);
-    const counted = old + (COUNTS_BUFFERS ? getHeapStatistics().external_memory : 0);
+    const counted = old + (HAS_FLAGS ? getHeapStatistics().external_memory : 0);
     const steps = Math.ceil(LEAST_GROWTH_BYTES / ((counted * STEP_PERCENT) / 100));
     const wanted = Math.max(OLD_GROWTH_PERCENT, steps * STEP_PERCENT);
     const allowed = memoryLimit === 0 ? wanted : (100 * MOST_GROWTH_OF_LIMIT * memoryLimit) / counted;
@@ -64,9 +62,8 @@ export function collectGarbage(): void {
   // The function appears only in contexts that are made after the flag is set.
   setFlagsFromString("--expose-gc");
   collect ??= runInNewContext("gc") as (options?: object) => void;
-  // Newer versions keep those pages otherwise. Older ones take these options for a wish to collect only the young.
-  if (V8_VERSION >= 13) collect({ type: "major", flavor: "last-resort" });
-  else collect();
+  // V8 keeps those pages otherwise.
+  collect({ type: "major", flavor: "last-resort" });
 }
 
 /** The size of the young generation, and what is in use in the old one. */
@@ -79,8 +76,6 @@ function heapBytes(): { young: number; old: number } {
   return bytes;
 }
 
-/** The major versions of V8 that are known to have these flags. Others might print an error. */
-const VERSIONS = [13, 14];
 const FLAGS = [
   "--invocation-count-for-maglev=100",
   "--minimum-invocations-after-ic-update=50",
@@ -94,6 +89,6 @@ const FLAGS = [
  * starts later than by default: it would otherwise take an eighth of the CPU time of the first 20,000.
  */
 export function compileEarly(): void {
-  if (!VERSIONS.includes(V8_VERSION)) return;
+  if (!HAS_FLAGS) return;
   for (const flag of FLAGS) setFlagsFromString(flag);
 }

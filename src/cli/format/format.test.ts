@@ -18,8 +18,8 @@ test("quote escapes the same characters as Go", () => {
   );
 });
 
-test("unquote reverses quote for any bytes", () => {
-  fc.assert(
+test("unquote reverses quote for any bytes", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => {
       const quoted = quote(bytes);
       const read = unquote(`${quoted} rest`, 0);
@@ -50,8 +50,8 @@ test("unquote accepts only Go's escapes", () => {
   }
 });
 
-test("text preserves invalid UTF-8", () => {
-  fc.assert(
+test("text preserves invalid UTF-8", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array(), (bytes) => assert.deepEqual(bytesOfText(textOfBytes(bytes)), bytes)),
   );
   assert.equal(textOfBytes(Buffer.from("aé\u{1f600}")), "aé\u{1f600}");

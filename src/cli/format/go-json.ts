@@ -2,15 +2,7 @@
 // no fields that are zero, empty or missing.
 
 export type GoValue =
-  | string
-  | number
-  | bigint
-  | boolean
-  | Uint8Array
-  | GoObject
-  | Present
-  | readonly GoValue[]
-  | undefined;
+  string | number | bigint | boolean | Uint8Array | GoObject | Present | readonly GoValue[] | undefined;
 
 /** A number that is written even if it is zero, like a pointer in Go. */
 export class Present {

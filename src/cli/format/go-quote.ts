@@ -20,7 +20,7 @@ const hex = (value: number, digits: number): string => value.toString(16).padSta
 
 export function quote(bytes: Uint8Array): string {
   let text = '"';
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const { point, size } = decodeRune(bytes, at);
     text += point < 0 ? `\\x${hex(bytes[at]!, 2)}` : quotedRune(point);
     at += size;
@@ -52,7 +52,7 @@ export function unquote(source: string, at: number): Unquoted | null {
   }
   if (source[at] !== '"') return null;
   const parts: Uint8Array[] = [];
-  for (let next = at + 1; next < source.length; ) {
+  for (let next = at + 1; next < source.length;) {
     const character = String.fromCodePoint(source.codePointAt(next)!);
     if (character === '"') return { text: textOfBytes(Buffer.concat(parts)), end: next + 1 };
     if (character === "\n") return null;

@@ -38,7 +38,7 @@ export function decodeRune(bytes: Uint8Array, at: number): Rune {
 
 export function textOfBytes(bytes: Uint8Array): string {
   let text = "";
-  for (let at = 0; at < bytes.length; ) {
+  for (let at = 0; at < bytes.length;) {
     const { point, size } = decodeRune(bytes, at);
     text += point < 0 ? String.fromCharCode(0xdc00 + bytes[at]!) : String.fromCodePoint(point);
     at += size;

@@ -124,7 +124,7 @@ export class MachineChecks {
 
   /** A deploy may take the program away for a moment, so a problem counts when it is found twice. */
   async watchCommand(): Promise<never> {
-    for (let last = this.#cannotRun; ; ) {
+    for (let last = this.#cannotRun; ;) {
       await sleep(this.#clock, COMMAND_CHECK_MS);
       const problem = await this.#findCommandProblem();
       this.#cannotRun = last === null ? null : problem;

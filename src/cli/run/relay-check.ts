@@ -29,7 +29,7 @@ export class RelayCheck {
 
   /** One failure may be of an owner that has just died. */
   async watch(): Promise<never> {
-    for (let last = this.#problems; ; ) {
+    for (let last = this.#problems; ;) {
       const found = await this.#forwarder.probe();
       const ifRepeated = (name: "unreachable" | "mismatch"): string | null =>
         found.claim === last.claim && found[name] === last[name] ? found[name] : null;

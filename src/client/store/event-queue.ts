@@ -197,7 +197,7 @@ export class EventQueue implements Watch, Watcher {
   async *batches(): AsyncGenerator<WatchBatch, void> {
     for await (const { header, events } of this.responses()) {
       if (events.length === 0) yield { revision: header?.revision ?? 0, events: [] };
-      for (let from = 0; from < events.length; ) {
+      for (let from = 0; from < events.length;) {
         const revision = events[from]!.kv!.modRevision;
         let to = from + 1;
         while (to < events.length && events[to]!.kv!.modRevision === revision) to += 1;

@@ -66,7 +66,7 @@ export function forEachPart(
   bytes: Uint8Array,
   visit: (block: number, offset: number, part: Uint8Array) => void,
 ): void {
-  for (let done = 0; done < bytes.length; ) {
+  for (let done = 0; done < bytes.length;) {
     const offset = (position + done) % BLOCK_BYTES;
     const length = Math.min(BLOCK_BYTES - offset, bytes.length - done);
     const part = length === bytes.length ? bytes : bytes.subarray(done, done + length);

@@ -52,7 +52,7 @@ export function headOfFreeList(file: PagedFile): { readonly first: number; reado
 export function* freeGroupsOf(file: PagedFile, endsAt = (_trunk: number) => false): Generator<FreeGroup> {
   const { first, count } = headOfFreeList(file);
   const isPossible = (block: number): boolean => block > 0 && block < file.blocks;
-  for (let trunk = first, left = Math.min(count, file.blocks); left > 0 && isPossible(trunk); ) {
+  for (let trunk = first, left = Math.min(count, file.blocks); left > 0 && isPossible(trunk);) {
     if (endsAt(trunk)) return;
     const view = viewOf(file.read(trunk));
     const leafCount = view.getUint32(Trunk.leafCount);

@@ -55,7 +55,7 @@ export class DatabaseClient {
     // The reader may never ask for another result.
     signal.addEventListener("abort", leave);
     try {
-      for (let seen = 0; ; ) {
+      for (let seen = 0; ;) {
         await feed.waiters.until(() => endpoints.isClosed || feed.failure !== null || feed.events > seen, {
           signal,
         });

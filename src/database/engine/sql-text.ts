@@ -33,7 +33,7 @@ function endOfMatch(pattern: RegExp, sql: string, at: number): number | null {
 export function firstTokens(sql: string, most: number): string[] {
   const tokens: string[] = [];
   let hasEnded = false;
-  for (let at = 0; tokens.length < most; ) {
+  for (let at = 0; tokens.length < most;) {
     const start = endOfMatch(SPACE, sql, at) ?? at;
     const first = sql[start];
     if (first === undefined) break;

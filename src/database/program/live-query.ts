@@ -35,7 +35,7 @@ async function* results<T>(
   signal: CancelSignal,
 ): AsyncGenerator<T, void, void> {
   const { port, remote, shared } = replica;
-  for (let interest = first; ; ) {
+  for (let interest = first; ;) {
     let busyCalls = Number.POSITIVE_INFINITY;
     let result: T;
     try {

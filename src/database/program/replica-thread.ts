@@ -74,7 +74,7 @@ class ReplicaThread {
     deleteLeftoversOf(leftovers.port1);
     leftovers.port1.unref();
     let failure: Error | undefined;
-    this.#worker.on("error", (thrown) => {
+    this.#worker.on("error", (thrown: Error) => {
       this.isUsable = false;
       failure ??= lacksDescriptors(thrown) ? new Error(NO_DESCRIPTORS_TO_START, { cause: thrown }) : thrown;
     });

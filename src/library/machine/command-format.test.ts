@@ -5,7 +5,7 @@ import { fc } from "../../../test/support/seeded.js";
 import { decodeStamped, encodeStamped } from "./command-format.js";
 import { namedMachine } from "./named-machine.js";
 
-test("a command of any length is its kind, its stamp and its JSON, and is decoded to them", () => {
+test("a command of any length is its kind, its stamp and its JSON, and is decoded to them", async () => {
   const word = fc.integer({ min: 0, max: 2 ** 32 - 1 });
   const stamps = fc.record({
     now: fc.maxSafeNat(),
@@ -14,7 +14,7 @@ test("a command of any length is its kind, its stamp and its JSON, and is decode
     ballot: fc.option(fc.maxSafeNat(), { nil: undefined }),
   });
   const texts = fc.tuple(fc.nat(300), fc.string({ unit: "binary", maxLength: 2 }));
-  fc.assert(
+  await fc.assert(
     fc.property(stamps, texts, ({ now, seed, seedExtension, ballot }, [length, end]) => {
       const call = { add: "x".repeat(length) + end };
       const kind = (seedExtension === undefined ? 1 : 16) + (ballot === undefined ? 0 : 1);

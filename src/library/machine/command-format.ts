@@ -46,9 +46,7 @@ const head = new Uint8Array(LONGEST_HEAD);
 const view = new DataView(head.buffer);
 
 export type Encoded =
-  | { readonly kind: "command"; readonly stamp: Stamp; readonly call: unknown }
-  | Control
-  | TimeReset;
+  { readonly kind: "command"; readonly stamp: Stamp; readonly call: unknown } | Control | TimeReset;
 
 export interface TimeReset {
   readonly kind: "resetTime";

@@ -2,10 +2,10 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { isDeepStrictEqual } from "node:util";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { differingPaths } from "./differing-paths.js";
 
-test("a copy has no differences, and what has none is equal for Node.js", () => {
+test("a copy has no differences, and what has none is equal for Node.js", async () => {
   const value = fc.anything({
     withBigInt: true,
     withDate: true,
@@ -18,7 +18,7 @@ test("a copy has no differences, and what has none is equal for Node.js", () => 
     assert.deepEqual(differingPaths(a, structuredClone(a)), []);
     if (differingPaths(a, b).length === 0) assert.ok(isDeepStrictEqual(a, b));
   };
-  fc.assert(fc.property(value, value, agrees), { seed: 1, numRuns: 500 });
+  await fc.assert(fc.property(value, value, agrees), { seed: 1, numRuns: 500 });
 });
 
 test("the paths name fields and elements, also beside a cycle", () => {

@@ -43,11 +43,7 @@ type ReservedName = "then" | "toJSON" | "__proto__" | keyof typeof Object.protot
 
 /** What an argument can have besides JSON. */
 type Data =
-  | bigint
-  | { getTime(): number }
-  | ReadonlyMap<unknown, unknown>
-  | ReadonlySet<unknown>
-  | Uint8Array;
+  bigint | { getTime(): number } | ReadonlyMap<unknown, unknown> | ReadonlySet<unknown> | Uint8Array;
 /** The members of a union that no argument can have. The condition is true only for `any`. */
 type NotData<Value> = 0 extends 1 & Value
   ? never

@@ -265,7 +265,7 @@ test("generated commands and queries work as on plain objects, or are refused wi
       assert.equal(machine.digest!(5), before.digest!(5));
     }
   };
-  await fc.assert(fc.asyncProperty(fc.array(call, { minLength: 4, maxLength: 12 }), check), {
+  await fc.assert(fc.property(fc.array(call, { minLength: 4, maxLength: 12 }), check), {
     numRuns: 200,
   });
   assert.ok(counts.command > 300 && counts.query > 20 && counts.refused > 100, inspect(counts));

@@ -103,7 +103,7 @@ export interface StateHash {
 /** Returns null if the state has a cycle or cannot be saved. */
 export function* hashState(state: unknown): Generator<void, StateHash | null> {
   const walk = new Walk(state);
-  for (let until = STEP_WORK; walk.step(); ) {
+  for (let until = STEP_WORK; walk.step();) {
     if (walk.work < until) continue;
     until = walk.work + STEP_WORK;
     yield;

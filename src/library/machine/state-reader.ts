@@ -71,7 +71,7 @@ export class StateReader {
   }
 
   add(chunk: Uint8Array): void {
-    for (let from = 0; from < chunk.length; ) {
+    for (let from = 0; from < chunk.length;) {
       if (this.#end + PART_BYTES > this.#buffer.length) {
         this.#buffer.copyWithin(0, this.#at, this.#end);
         this.#end -= this.#at;

@@ -34,8 +34,7 @@ import { refuseIfLogIsNewer } from "./rewind/newer-log.js";
 
 /** A state machine, or a function that opens one. */
 export type MachineSource<Machine> =
-  | Machine
-  | ((dataDir: string, tell: (fault: string) => void) => Machine | Promise<Machine>);
+  Machine | ((dataDir: string, tell: (fault: string) => void) => Machine | Promise<Machine>);
 
 export interface EmbeddedStorageOptions<C, R, Q, A> {
   readonly id: number;

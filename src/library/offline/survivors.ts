@@ -214,7 +214,7 @@ interface Tail {
 async function surveyTail(log: ReadableLog, slot: Slot): Promise<Tail> {
   let commands = 0;
   const changes: Tail["changes"][number][] = [];
-  for (let next = slot + 1; next <= log.acceptedUpTo; ) {
+  for (let next = slot + 1; next <= log.acceptedUpTo;) {
     const entries = await log.read(next, READ_BYTES);
     assert(entries.length > 0, "a log has a value for each slot up to its end");
     for (const { slot: at, value } of entries) {

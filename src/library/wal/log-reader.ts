@@ -30,7 +30,7 @@ export class LogReader {
   async readChosen(from: Slot, maxBytes: number): Promise<ChosenEntry[]> {
     const entries: ChosenEntry[] = [];
     let left = maxBytes;
-    for (let slot = from; this.#index.state(slot) === CHOSEN; ) {
+    for (let slot = from; this.#index.state(slot) === CHOSEN;) {
       const run = this.#run(slot, left, entries.length === 0);
       if (run.length === 0) break;
       const values = await this.#values(run);

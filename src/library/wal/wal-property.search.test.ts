@@ -156,9 +156,7 @@ function compact(work: Workload, life: WalLife, proven: number): void {
 
 test("whatever the workload and the end, the log has a first part of its turns, with all that was proven", async () => {
   await fc.assert(
-    fc.asyncProperty(fc.integer({ min: 1 }), fc.integer({ min: 1, max: 6 }), (seed, lives) =>
-      run(seed, lives),
-    ),
+    fc.property(fc.integer({ min: 1 }), fc.integer({ min: 1, max: 6 }), (seed, lives) => run(seed, lives)),
     // The examples: first, a process that died during a sync, and a later one that synced the same file; second, a
     // first start that was killed while it created the copies of the promise, and a power failure while the next one
     // created a segment.

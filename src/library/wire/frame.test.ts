@@ -34,8 +34,8 @@ const bodies = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 8 });
 const cuts = fc.array(fc.nat(4000), { maxLength: 20 });
 
 describe("frames", () => {
-  test("payloads arrive intact, however the stream is split", () => {
-    fc.assert(
+  test("payloads arrive intact, however the stream is split", async () => {
+    await fc.assert(
       fc.property(bodies, cuts, (given, where) => {
         const { payloads, fault } = parse(concatBytes(given.map(frameOf)), where);
         assert.equal(fault, null);
@@ -48,8 +48,8 @@ describe("frames", () => {
     );
   });
 
-  test("a single changed bit is detected, and the frames before it still arrive", () => {
-    fc.assert(
+  test("a single changed bit is detected, and the frames before it still arrive", async () => {
+    await fc.assert(
       fc.property(bodies, cuts, fc.nat(), (given, where, bit) => {
         const bytes = concatBytes(given.map(frameOf));
         if (bytes.length === 0) return;
@@ -68,8 +68,8 @@ describe("frames", () => {
     );
   });
 
-  test("arbitrary bytes give neither a payload nor an exception", () => {
-    fc.assert(
+  test("arbitrary bytes give neither a payload nor an exception", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 2000 }), cuts, (bytes, where) => {
         assert.deepEqual(parse(bytes, where, 64).payloads, []);
       }),

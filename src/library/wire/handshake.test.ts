@@ -45,8 +45,8 @@ const hellos = fc
   .map(([sighting, rest]) => ({ ...sighting, ...rest }));
 
 describe("handshake", () => {
-  test("a hello can say who calls, which cannot add lines to the log", () => {
-    fc.assert(
+  test("a hello can say who calls, which cannot add lines to the log", async () => {
+    await fc.assert(
       fc.property(hellos, fc.nat(2 ** 32 - 1), (hello, seeks) => {
         const sent = encodeHello({ ...hello, caller: { address: "a\n:1", seeks } });
         const expected = { ...hello, caller: { address: "a?:1", seeks } };
@@ -55,11 +55,11 @@ describe("handshake", () => {
     );
   });
 
-  test("a hello can list earlier runs, with and without a caller", () => {
+  test("a hello can list earlier runs, with and without a caller", async () => {
     const runs = fc.array(fc.record({ incarnation: fc.maxSafeNat(), run: fc.maxSafeNat() }), {
       minLength: 1,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(hellos, runs, fc.boolean(), (bare, listed, isCalling) => {
         const earlierRuns = listed.map((run) => ({ ...run }));
         const hello = { ...bare, earlierRuns, ...(isCalling && { caller: { address: "a:1", seeks: 5 } }) };
@@ -68,8 +68,8 @@ describe("handshake", () => {
     );
   });
 
-  test("hello, sighting and number survive encoding and decoding", () => {
-    fc.assert(
+  test("hello, sighting and number survive encoding and decoding", async () => {
+    await fc.assert(
       fc.property(hellos, sightings, fc.maxSafeNat(), (hello, sighting, number) => {
         assert.deepEqual(decodeHello(payloadOf(encodeHello(hello))), { kind: "hello", hello });
         assert.deepEqual(decodeSighting(payloadOf(encodeSighting(sighting))), sighting);
@@ -78,8 +78,8 @@ describe("handshake", () => {
     );
   });
 
-  test("a hello that is too short comes from a stranger, and what follows a whole one is skipped", () => {
-    fc.assert(
+  test("a hello that is too short comes from a stranger, and what follows a whole one is skipped", async () => {
+    await fc.assert(
       fc.property(hellos, fc.nat(200), (hello, length) => {
         const payload = payloadOf(encodeHello(hello));
         const other = new Uint8Array(length);
@@ -90,8 +90,8 @@ describe("handshake", () => {
     );
   });
 
-  test("arbitrary payloads never cause an exception", () => {
-    fc.assert(
+  test("arbitrary payloads never cause an exception", async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 1, maxLength: 200 }), (payload) => {
         assert.equal(decodeHello(payload).kind, "stranger");
         decodeSighting(payload);
@@ -101,14 +101,14 @@ describe("handshake", () => {
     );
   });
 
-  test("another version is recognized whatever follows it, and its replica if that is in the usual place", () => {
+  test("another version is recognized whatever follows it, and its replica if that is in the usual place", async () => {
     const version = PROTOCOL_VERSION + 1;
     const writer = startFrame(FRAME_KINDS.hello);
     writer.u32(0x53594e44);
     writer.u16(version);
     const unknown = { kind: "otherVersion", version, replica: 0 };
     assert.deepEqual(decodeHello(payloadOf(sealFrame(writer))), unknown);
-    fc.assert(
+    await fc.assert(
       fc.property(hellos, (hello) => {
         const payload = payloadOf(encodeHello(hello)).slice();
         new DataView(payload.buffer).setUint16(5, version, true);

@@ -104,8 +104,8 @@ function encode(of: PeerMessage): Uint8Array {
   return writer.finish();
 }
 
-test("every message survives encoding and decoding", () => {
-  fc.assert(
+test("every message survives encoding and decoding", async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       assert.deepEqual(decodeMessage(encode(sent)), sent);
     }),
@@ -113,9 +113,9 @@ test("every message survives encoding and decoding", () => {
   );
 });
 
-test("changed, shortened and random bytes give a message or null, never an exception", () => {
+test("changed, shortened and random bytes give a message or null, never an exception", async () => {
   const mutation = record({ at: fc.nat(), byte: fc.nat(255) });
-  fc.assert(
+  await fc.assert(
     fc.property(message, fc.array(mutation, { maxLength: 4 }), fc.nat(), (sent, mutations, keep) => {
       const bytes = encode(sent).slice();
       for (const { at, byte } of mutations) bytes[at % bytes.length] = byte;
@@ -125,7 +125,7 @@ test("changed, shortened and random bytes give a message or null, never an excep
     }),
     { numRuns: 2000 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       const decoded = decodeMessage(bytes);
       assert.ok(decoded === null || typeof decoded.kind === "string");
@@ -133,8 +133,8 @@ test("changed, shortened and random bytes give a message or null, never an excep
   );
 });
 
-test("a message that is cut short or has extra bytes is rejected", () => {
-  fc.assert(
+test("a message that is cut short or has extra bytes is rejected", async () => {
+  await fc.assert(
     fc.property(message, (sent) => {
       const bytes = encode(sent);
       for (let length = 0; length < bytes.length; length += 1) {
@@ -145,7 +145,7 @@ test("a message that is cut short or has extra bytes is rejected", () => {
   );
 });
 
-test("the fields of later versions are read back, after the bytes that 0.2.0 knows", () => {
+test("the fields of later versions are read back, after the bytes that 0.2.0 knows", async () => {
   const added: Record<string, object> = {
     prepare: { released: 65537 },
     heartbeat: { lease: { ms: 550, until: 2 ** 40 } },
@@ -153,7 +153,7 @@ test("the fields of later versions are read back, after the bytes that 0.2.0 kno
     transfer: { hadLease: true },
     readIndex: { promised: 0 },
   };
-  fc.assert(
+  await fc.assert(
     fc.property(message, (plain) => {
       const sent = { ...plain, ...added[plain.kind] };
       const before = encode(plain).slice();

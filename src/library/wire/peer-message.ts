@@ -32,9 +32,4 @@ export interface BundleMessage {
 }
 
 export type PeerMessage =
-  | Message
-  | GenesisMessage
-  | HistoryMessage
-  | BundleMessage
-  | SnapshotMessage
-  | ProgramMessage;
+  Message | GenesisMessage | HistoryMessage | BundleMessage | SnapshotMessage | ProgramMessage;

@@ -87,7 +87,7 @@ export interface ObjectCollection<Commands extends AnyFunctions, Queries extends
 }
 
 export async function* paged(first: Page, read: (page: Page) => Promise<string[]>): AsyncGenerator<string> {
-  for (let page = first; ; ) {
+  for (let page = first; ;) {
     const ids = await read(page);
     yield* ids;
     const last = ids.at(-1);

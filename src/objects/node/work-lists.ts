@@ -14,7 +14,7 @@ export async function* listWork(
 ): AsyncGenerator<PendingWork> {
   for (let shard = 0; shard < cluster.shards; shard += 1) {
     for (const list of lists) {
-      for (let after: Bookmark | null = START; after !== null; ) {
+      for (let after: Bookmark | null = START; after !== null;) {
         const page = (await cluster.inspect(shard, { workPage: { list, after } }, options)) as WorkPage;
         yield* page.items;
         after = page.next;

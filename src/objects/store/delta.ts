@@ -91,7 +91,7 @@ function writeSearching(finder: MatchFinder, from: number, to: number): void {
   const { record } = finder;
   let written = from;
   let hash = hashOf(record, from);
-  for (let at = from; at + BLOCK <= to; ) {
+  for (let at = from; at + BLOCK <= to;) {
     const match = finder.find(at, to, hash);
     if (match === null) {
       hash = Math.imul(hash, MULTIPLIER) + (record[at + BLOCK] ?? 0) - Math.imul(record[at] ?? 0, LEAVING);

@@ -51,7 +51,7 @@ test("the cluster id depends on every setting that must be the same everywhere",
   assert.equal(ids.size, others.length + 1);
 });
 
-test("a genesis can be read back, and damaged or random bytes are rejected", () => {
+test("a genesis can be read back, and damaged or random bytes are rejected", async () => {
   const plain = { ...config, quorum: "majority" } as const;
   for (const one of [plain, { ...plain, quorum: { accept: 1, prepare: 3 } }, { ...plain, witness: 3 }]) {
     const genesis = makeGenesis(one, disks);
@@ -64,7 +64,7 @@ test("a genesis can be read back, and damaged or random bytes are rejected", () 
       assert.equal(decodeGenesis(bytes.subarray(0, i)), null, `cut at ${i}`);
     }
   }
-  fc.assert(
+  await fc.assert(
     fc.property(fc.uint8Array(), (noise) => {
       assert.equal(decodeGenesis(noise), null);
     }),

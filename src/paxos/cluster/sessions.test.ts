@@ -43,13 +43,13 @@ test("each origin has its own numbers", () => {
   assert.equal(sessions.execute(command(2, 1, 1, 0)), true);
 });
 
-test("a table survives encoding, and copies are independent", () => {
+test("a table survives encoding, and copies are independent", async () => {
   const anyCommand = fc
     .tuple(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 40 }))
     .chain(([origin, incarnation, number]) =>
       fc.integer({ min: 0, max: number - 1 }).map((settled) => command(origin, incarnation, number, settled)),
     );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(anyCommand), fc.array(anyCommand), (before, after) => {
       const sessions = new Sessions();
       for (const next of before) sessions.execute(next);

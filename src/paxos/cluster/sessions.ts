@@ -137,7 +137,7 @@ function writeRuns(writer: ByteWriter, settled: number, executed: ReadonlySet<nu
   const numbers = ascending(executed);
   const runs: number[] = [];
   let end = settled;
-  for (let i = 0; i < numbers.length; ) {
+  for (let i = 0; i < numbers.length;) {
     const first = numbers[i]!;
     let last = first;
     for (i += 1; numbers[i] === last + 1; i += 1) last += 1;

@@ -57,13 +57,13 @@ test("after a restart, synced records are there, and those that were only writte
   });
 });
 
-test("it recovers the same state as the log on disk, whatever a replica writes", () => {
+test("it recovers the same state as the log on disk, whatever a replica writes", async () => {
   const write = fc.record({
     kind: fc.constantFrom("accepted", "learned", "chosen"),
     slot: fc.integer({ min: 1, max: 6 }),
     round: fc.integer({ min: 1, max: 4 }),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(write, { maxLength: 30 }), (writes) => {
       const log = new MemoryLog();
       const records: LogRecord[] = [];

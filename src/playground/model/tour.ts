@@ -10,9 +10,7 @@ import type { Setup } from "./world.js";
 
 /** A move, moves that depend on what there is at that moment, or a condition until which the run goes on. */
 export type Action =
-  | Move
-  | ((view: WorldView) => readonly Move[])
-  | { readonly until: (view: WorldView) => boolean };
+  Move | ((view: WorldView) => readonly Move[]) | { readonly until: (view: WorldView) => boolean };
 
 export interface Answer {
   readonly text: string;

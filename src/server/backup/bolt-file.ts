@@ -148,7 +148,7 @@ export class BoltFile {
 
   #read(position: number, length: number): Buffer {
     const bytes = Buffer.allocUnsafe(length);
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const count = readSync(this.#descriptor, bytes, done, length - done, position + done);
       if (count === 0) throw truncated();
       done += count;

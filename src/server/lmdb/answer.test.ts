@@ -42,6 +42,6 @@ test("a process that was suspended for longer than the limit still receives an a
   await new Promise(setImmediate);
   const answer = new Promise<void>((resolve) => stat(tmpdir(), () => resolve()));
   const waiting = answered(answer, isWell, LIMITS);
-  for (const until = performance.now() + 2 * LIMITS.mostMs; performance.now() < until; );
+  for (const until = performance.now() + 2 * LIMITS.mostMs; performance.now() < until;);
   await waiting;
 });

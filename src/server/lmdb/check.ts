@@ -24,7 +24,7 @@ async function check(directory: string): Promise<void> {
   const records = await LmdbRecordStore.open(directory, { ...UNWATCHED, goesOn }, decodeHead);
   const machine = await KvMachine.open(records);
   process.stdout.write("loaded\n");
-  for (let part = 0; part < 1; ) {
+  for (let part = 0; part < 1;) {
     const until = performance.now() + SLICE_MS;
     const step = machine.scrub(() => performance.now() >= until);
     part += step.part;

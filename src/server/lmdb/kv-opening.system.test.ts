@@ -323,7 +323,7 @@ describe("a store that crashes the process that opens it", () => {
     );
     const checked = checkInChild(folder, path, 600);
     await new Promise(setImmediate);
-    for (const until = performance.now() + 700; performance.now() < until; );
+    for (const until = performance.now() + 700; performance.now() < until;);
     assert.equal(await checked, null);
   });
 

@@ -25,9 +25,7 @@ const OUT_OF_MEMORY = /JavaScript heap out of memory|Array buffer allocation fai
 
 /** `damage` completes "reading it". `failure` says nothing about the store. */
 export type Outcome<Answer> =
-  | { readonly answer: Answer }
-  | { readonly damage: string }
-  | { readonly failure: string };
+  { readonly answer: Answer } | { readonly damage: string } | { readonly failure: string };
 
 /** The main function of a reader. The process is killed as soon as `read` has settled. */
 export async function answerWith<Answer>(read: () => Promise<Answer>): Promise<void> {

@@ -137,7 +137,7 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   async #removeKeys(start: Buffer, end: Buffer): Promise<void> {
-    for (let from = start; ; ) {
+    for (let from = start; ;) {
       const writes = new LmdbWrites();
       let key: Uint8Array = from;
       this.#db.resetReadTxn();

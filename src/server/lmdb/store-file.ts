@@ -246,7 +246,7 @@ async function discard(environment: Environment, file: FileHandle): Promise<void
   try {
     const { nlink, size } = await file.stat();
     // Somebody may have linked the file, to keep it.
-    for (let left = size; nlink === 0 && left > METAS_BYTES; ) {
+    for (let left = size; nlink === 0 && left > METAS_BYTES;) {
       left = Math.max(METAS_BYTES, left - FREED_AT_ONCE);
       await file.truncate(left);
     }

@@ -123,7 +123,7 @@ class Walk {
 
   unused(): ByteRange[] {
     const ranges: ByteRange[] = [];
-    for (let first = this.#used.indexOf(0); first >= 0; ) {
+    for (let first = this.#used.indexOf(0); first >= 0;) {
       const next = this.#used.indexOf(1, first);
       const end = next < 0 ? this.#used.length : next;
       ranges.push({ from: first * this.#pageBytes, bytes: (end - first) * this.#pageBytes });

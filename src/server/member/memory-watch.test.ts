@@ -33,7 +33,7 @@ function watched(limit: number, isMigrating = false) {
     () => isMigrating,
   );
   const pass = (ms: number): void => {
-    for (const end = clock.now() + ms; clock.now() < end; ) time.queue.step();
+    for (const end = clock.now() + ms; clock.now() < end;) time.queue.step();
   };
   return { watch, state, pass };
 }

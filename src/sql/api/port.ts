@@ -94,7 +94,7 @@ export class Port {
     const isIdle = (): boolean =>
       services.every((service) => service.isIdle !== false) &&
       this.#accesses.every(({ requests }) => requests.size === 0);
-    for (const deadline = clock.now() + timeoutMs; !isIdle() && clock.now() < deadline; )
+    for (const deadline = clock.now() + timeoutMs; !isIdle() && clock.now() < deadline;)
       await sleep(clock, DRAIN_CHECK_MS);
     return isIdle();
   }

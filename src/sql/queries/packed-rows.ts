@@ -91,7 +91,7 @@ export function* unpack(chunks: readonly Chunk[], columns: number): Generator<Le
     assert(chunk.byteLength > 0, "rows are read before they are freed");
     const bytes = Buffer.from(chunk);
     const view = new DataView(chunk);
-    for (let at = 0; at < bytes.length && bytes[at] !== Tag.end; ) {
+    for (let at = 0; at < bytes.length && bytes[at] !== Tag.end;) {
       const tag = bytes[at];
       if (tag === Tag.null) {
         row.push(null);

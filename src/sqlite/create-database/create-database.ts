@@ -26,7 +26,7 @@ import { statementMigrator } from "./statement-migrator.js";
 export interface DatabaseOptions extends Omit<ReplicaOptions<never>, "machine" | "storage" | "admin"> {
   /** A directory for this replica alone. Created if it does not exist. */
   readonly dataDir: string;
-  /** What better-sqlite3 exports. Default: `node:sqlite`, which needs Node.js 22.16 or later. */
+  /** What better-sqlite3 exports. Default: `node:sqlite`. */
   readonly driver?: SqliteDriver | undefined;
   /** Milliseconds that a writer waits for the others, before it fails with `SQLITE_BUSY`. Default: 15,000. */
   readonly busyTimeoutMs?: number | undefined;

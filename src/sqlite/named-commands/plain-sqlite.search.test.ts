@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { cpSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { describe, test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { SINCE } from "../../base/protocol-versions.js";
 import { testCluster } from "../../testing/index.js";
@@ -189,7 +189,7 @@ test("the program's functions can be used, also in an index", () => {
   assert.throws(() => inCommand(() => {}, { extensions: ["./missing"] }), /check the option extensions/);
 });
 
-test("times that are computed without SQLite are what it would give", () => {
+test("times that are computed without SQLite are what it would give", async () => {
   const alone = plainDatabase();
   const machine = anySql();
   const two = (max: number) => fc.nat(max).map((n) => String(n).padStart(2, "0"));
@@ -219,7 +219,7 @@ test("times that are computed without SQLite are what it would give", () => {
     "unixepoch(",
     "strftime('%Y/%m/%d %H.%M.%S %F %T', ",
   );
-  fc.assert(
+  await fc.assert(
     fc.property(call, fc.oneof(text, text, seconds), (start, time) => {
       const sql = `SELECT quote(${start}${time}))`;
       assert.deepEqual(selected(machine, sql), column(alone.prepare(sql).all()));

@@ -7,9 +7,7 @@ import { type Examined, examine } from "../shared/text/examine.js";
 export type SqlValue = null | number | bigint | boolean | string | Uint8Array;
 /** A value for each `?`, the same as one array, or one object with a value for each `:name`. */
 export type SqlParameters =
-  | readonly SqlValue[]
-  | readonly [readonly SqlValue[]]
-  | readonly [Readonly<Record<string, SqlValue>>];
+  readonly SqlValue[] | readonly [readonly SqlValue[]] | readonly [Readonly<Record<string, SqlValue>>];
 export type SqlRow = Record<string, null | number | string | Uint8Array>;
 
 export interface RunResult {

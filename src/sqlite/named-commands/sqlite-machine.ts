@@ -49,7 +49,7 @@ export interface SqliteMachineOptions<
   readonly commands: Commands;
   /** Functions that answer queries, by name: `(db, argument, { now, version }) => answer`. They cannot write. */
   readonly queries: Queries;
-  /** What better-sqlite3 exports. Default: `node:sqlite`, which needs Node.js 22.16 or later. */
+  /** What better-sqlite3 exports. Default: `node:sqlite`. */
   readonly driver?: SqliteDriver | undefined;
   /**
    * Your own SQL functions, by name. They must be deterministic. Integers are passed as numbers, or as bigints beyond

@@ -19,9 +19,9 @@ class Entry extends Timed {
   }
 }
 
-test("each entry expires within 16 ms after it is due, however far away that is, and with few wake-ups", () => {
+test("each entry expires within 16 ms after it is due, however far away that is, and with few wake-ups", async () => {
   const times = fc.array(fc.oneof(fc.integer({ min: 0, max: 300 }), fc.integer({ min: 0, max: 60_000 })));
-  fc.assert(
+  await fc.assert(
     fc.property(times, fc.integer({ min: 0, max: 100_000 }), (delays, start) => {
       let now = start;
       const requests: number[] = [];

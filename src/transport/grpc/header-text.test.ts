@@ -11,9 +11,9 @@ import {
   parseTimeout,
 } from "./header-text.js";
 
-test("status messages are sent as ASCII, and decoded to the original text", () => {
+test("status messages are sent as ASCII, and decoded to the original text", async () => {
   assert.equal(encodeStatusText("100 % of “it”\n"), "100 %25 of %E2%80%9Cit%E2%80%9D%0A");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit: "binary" }), (text) => {
       assert.match(encodeStatusText(text), /^[ -~]*$/);
       assert.equal(decodeStatusText(encodeStatusText(text)), text);
@@ -40,8 +40,8 @@ test("all valid timeouts are read, and others are rejected", () => {
   }
 });
 
-test("a timeout is never sent shorter than it is, and at most slightly longer", () => {
-  fc.assert(
+test("a timeout is never sent shorter than it is, and at most slightly longer", async () => {
+  await fc.assert(
     fc.property(fc.double({ min: 0.01, max: 1e14, noNaN: true }), (ms) => {
       const text = formatTimeout(ms);
       const read = parseTimeout(text)!;
@@ -50,8 +50,8 @@ test("a timeout is never sent shorter than it is, and at most slightly longer", 
   );
 });
 
-test("binary values are decoded to the original bytes, with and without padding", () => {
-  fc.assert(
+test("binary values are decoded to the original bytes, with and without padding", async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 100 }), (bytes) => {
       const padded = Buffer.from(bytes).toString("base64");
       assert.equal(encodeBinary(bytes), padded.replace(/=+$/, ""));

@@ -15,9 +15,9 @@ const framed = (message: Uint8Array, flag = 0): Buffer => {
   return Buffer.concat([prefix, message]);
 };
 
-test("messages are the same however their bytes are split, and do not change when more bytes arrive", () => {
+test("messages are the same however their bytes are split, and do not change when more bytes arrive", async () => {
   const messages = fc.array(fc.uint8Array({ maxLength: 300 }), { maxLength: 20 });
-  fc.assert(
+  await fc.assert(
     fc.property(messages, fc.array(fc.integer({ min: 1, max: 400 }), { minLength: 1 }), (sent, cuts) => {
       const bytes = Buffer.concat(sent.map((message) => framed(message)));
       const reader = new MessageReader(rules);

@@ -19,8 +19,8 @@ function echo(served: Served): void {
 
 const bodies = fc.array(fc.uint8Array({ maxLength: 40_000 }), { minLength: 1, maxLength: 5 });
 
-test("the answers are the same however the bytes are split", () => {
-  fc.assert(
+test("the answers are the same however the bytes are split", async () => {
+  await fc.assert(
     fc.property(bodies, fc.array(fc.integer({ min: 1, max: 5000 }), { minLength: 1 }), (sent, cuts) => {
       const writer = new FrameWriter();
       for (const [i, body] of sent.entries()) {
@@ -65,8 +65,8 @@ const frame = fc.record({
   payload: fc.oneof(block, fc.constantFrom(new Uint8Array(4), new Uint8Array(8), Uint8Array.of(0, 1, 0, 0))),
 });
 
-test("any sequence of frames is answered or ends the connection, and leaves nothing behind", () => {
-  fc.assert(
+test("any sequence of frames is answered or ends the connection, and leaves nothing behind", async () => {
+  await fc.assert(
     fc.property(
       fc.array(frame, { maxLength: 60 }),
       fc.array(fc.nat(3000), { minLength: 1 }),

@@ -66,10 +66,10 @@ test("responses that evict older fields from the table (RFC 7541, C.6)", () => {
   assert.throws(() => decode(decoder, bytesOf("c1")), ConnectionFault, "the fourth entry is gone");
 });
 
-test("encoded fields are decoded to the same fields, whatever was decoded before", () => {
+test("encoded fields are decoded to the same fields, whatever was decoded before", async () => {
   const text = fc.string({ unit: fc.integer({ min: 0, max: 255 }).map((code) => String.fromCharCode(code)) });
   const decoder = new HeaderDecoder(2 ** 20);
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(text, text), { maxLength: 20 }), (pairs) => {
       assert.deepEqual(decode(decoder, encodeHeaders(pairs.flat())), pairs.flat());
     }),
@@ -94,8 +94,8 @@ test("invalid header blocks are rejected", () => {
   }
 });
 
-test("any bytes are either decoded or rejected with a ConnectionFault", () => {
-  fc.assert(
+test("any bytes are either decoded or rejected with a ConnectionFault", async () => {
+  await fc.assert(
     fc.property(fc.array(fc.uint8Array({ maxLength: 200 }), { maxLength: 10 }), (blocks) => {
       const decoder = new HeaderDecoder(LIST_BYTES);
       for (const block of blocks) {

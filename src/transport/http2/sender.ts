@@ -128,7 +128,7 @@ export class Sender<Meaning> {
     const isLast = stream.isEnding && stream.trailers === null && stream.waitingBytes === 0;
     const frame = this.out.openData(stream.id, length, isLast);
     let used = 0;
-    for (let at = 0; at < length; ) {
+    for (let at = 0; at < length;) {
       const piece = pieces[used]!;
       const part = piece.subarray(stream.sentOfFirst, stream.sentOfFirst + length - at);
       frame.set(part, at);

@@ -7,7 +7,7 @@ import { encodeMessage } from "./encode.js";
 import { fieldLength, keyValueLength, writeKeyValue } from "./fields.js";
 import { RangeResponse } from "./gen/rpc.js";
 
-test("a key with its value is written as the generated codec writes it", () => {
+test("a key with its value is written as the generated codec writes it", async () => {
   const number = fc.oneof(fc.nat(300), fc.maxSafeNat());
   const anyKv = fc.record({
     key: fc.uint8Array({ minLength: 1, maxLength: 200, size: "max" }),
@@ -17,7 +17,7 @@ test("a key with its value is written as the generated codec writes it", () => {
     value: fc.uint8Array({ maxLength: 200, size: "max" }),
     lease: fc.oneof(fc.bigInt(0n, 300n), fc.bigInt(0n, 2n ** 36n), fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n)),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(anyKv, (kv) => {
       const expected = encodeMessage(RangeResponse, { ...RangeResponse.create(), kvs: [kv] });
       for (const key of [kv.key, latin1OfBytes(kv.key)]) {

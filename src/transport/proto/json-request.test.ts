@@ -9,8 +9,8 @@ const encode = (method: string, json: string): Uint8Array =>
   jsonMethodOf(`/etcdserverpb.${method}`)!.encodeRequest(json);
 const put = (json: string): PutRequest => PutRequest.decode(encode("KV/Put", json));
 
-test("64-bit integers are exact over their whole range, as numbers and as strings", () => {
-  fc.assert(
+test("64-bit integers are exact over their whole range, as numbers and as strings", async () => {
+  await fc.assert(
     fc.property(fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n), fc.constantFrom("", '"'), (lease, quote) => {
       assert.equal(put(`{"lease" : ${quote}${lease}${quote}}`).lease, lease);
       const txn = encode("KV/Txn", `{"compare":[{"target":4,"lease":${quote}${lease}${quote}}]}`);

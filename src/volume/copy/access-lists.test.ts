@@ -18,14 +18,17 @@ function encoded(entries: [tag: number, permissions: number, id?: string][]): Bu
   return bytes;
 }
 
-test("no user has a permission without the list that they lacked with it", () => {
+test("no user has a permission without the list that they lacked with it", async () => {
   const list = fc.record({ users: named, groups: named, group: bits, mask: bits, others: bits });
   const caller = fc.record({
     uid: fc.constantFrom("1", "2", "4"),
     gids: fc.subarray([OWNING_GROUP, 1, 2, 3]),
   });
-  fc.assert(
-    fc.property(list, caller, ({ users, groups, group, mask, others }, { uid, gids }) => {
+  await fc.assert(
+    fc.property(list, caller, (drawn, { uid, gids }) => {
+      const { group, mask, others } = drawn;
+      const users: Record<string, number> = drawn.users;
+      const groups: Record<string, number> = drawn.groups;
       const of = (tag: number, all: Record<string, number>) =>
         Object.entries(all).map(([id, permissions]): [number, number, string] => [tag, permissions, id]);
       const bytes = encoded([

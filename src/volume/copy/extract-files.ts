@@ -129,7 +129,7 @@ class Extraction {
   async #addDirectory(inode: Inode, path: LocalPath): Promise<void> {
     mkdirSync(path.bytes, 0o700);
     this.#directories.set(inode.id, { path, inode });
-    for (let below = TOP_POSITION; ; ) {
+    for (let below = TOP_POSITION; ;) {
       const entries = await this.#tables.entriesBelow(inode.id, below, ENTRIES_AT_ONCE);
       if (entries.length === 0) return;
       for (const { name, inode: id, position } of entries) {
@@ -145,11 +145,11 @@ class Extraction {
     const descriptor = openSync(path, "wx", 0o600);
     try {
       const last = endOfChunks(inode) - 1;
-      for (let first = 0; first <= last; ) {
+      for (let first = 0; first <= last;) {
         const chunks = await this.#tables.chunks(id, first, last, CHUNKS_AT_ONCE);
         if (chunks.size === 0) break;
         for (const [index, chunk] of chunks) {
-          for (let done = 0; done < chunk.length; )
+          for (let done = 0; done < chunk.length;)
             done += writeSync(descriptor, chunk, done, chunk.length - done, index * CHUNK_BYTES + done);
           first = index + 1;
         }

@@ -160,7 +160,7 @@ class Import {
   async #write(id: number, path: Buffer): Promise<void> {
     const descriptor = openSync(path, "r");
     try {
-      for (let position = 0; ; ) {
+      for (let position = 0; ;) {
         const piece = this.#piece.subarray(0, readSync(descriptor, this.#piece));
         if (piece.length === 0) return;
         // Zeros become a hole.

@@ -161,7 +161,7 @@ export class Contents {
   async allocate(id: number, allocation: Allocation): Promise<void> {
     const end = allocation.position + allocation.length;
     if (allocation.extends && end > MAX_FILE_BYTES) throw new FileError("EFBIG");
-    for (let from = allocation.position; from < end; )
+    for (let from = allocation.position; from < end;)
       from = await this.#context.changing(() => this.#allocateStep(id, from, end, allocation));
   }
 

@@ -35,7 +35,7 @@ export class View {
       this.#pending.batches.toReversed().flatMap(({ entries }) => [...(entries.get(directory) ?? [])]),
     );
     const pending = [...changed.values()].filter((entry) => entry !== null);
-    for (let below = position; ; ) {
+    for (let below = position; ;) {
       const stored = await this.#tables.entriesBelow(directory, below, limit);
       // Below this position, the tables may have entries that were not read.
       const lowest = stored.length < limit ? 0 : stored.at(-1)!.position;

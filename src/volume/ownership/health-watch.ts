@@ -87,7 +87,7 @@ export class HealthWatch {
     };
     // No probes run while this process is paused, so we count ticks instead of elapsed time.
     const runOut = async (): Promise<string> => {
-      for (let countedMs = 0; isOpen() && countedMs < limitMs(); ) {
+      for (let countedMs = 0; isOpen() && countedMs < limitMs();) {
         await sleep(clock, TICK_MS, decided.signal);
         if (!areCommitsStalled()) countedMs += TICK_MS;
       }

@@ -22,7 +22,7 @@ async function open(
   const messages = on(socket, "message");
   const closed = new Promise<number>((resolve) => socket.once("close", resolve));
   await once(socket, "open");
-  const next = async () => JSON.parse(String((await messages.next()).value[0]));
+  const next = async () => JSON.parse(String((await messages.next()).value![0]));
   return { socket, next, closed };
 }
 

@@ -16,7 +16,7 @@ function writeNumbers(client: Etcd3): { goOn(): Promise<unknown>; stop(): Promis
       number += 1;
       // The number makes a repeated put harmless, but then the watches see it twice, too.
       const key = `key/${number % KEYS}`;
-      for (let isDone = false; !isDone; ) {
+      for (let isDone = false; !isDone;) {
         const { succeeded } = await client
           .if(key, "Value", "!=", `${number}`)
           .then(client.put(key).value(`${number}`))

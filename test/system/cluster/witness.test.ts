@@ -56,7 +56,7 @@ test("two members and a witness survive the death of any one, and lose no acknow
   /** Each writer counts up under a key of its own, at whichever member answers. */
   const write = async (key: number): Promise<void> => {
     let client = clients.a;
-    for (let count = 1; !isOver; ) {
+    for (let count = 1; !isOver;) {
       const isDone = await put(client, `key-${key}`, Buffer.from(String(count))).then(
         () => true,
         () => false,

@@ -141,7 +141,7 @@ export class ShardCluster extends Cluster {
 
   async waitForMove(maxMs: number): Promise<void> {
     const { log } = this.site;
-    for (const end = log.now + maxMs; log.now < end && !this.isMoving; ) await log.sleep(50);
+    for (const end = log.now + maxMs; log.now < end && !this.isMoving;) await log.sleep(50);
   }
 
   holdersOf(shard: number): ShardMachine[] {

@@ -52,7 +52,7 @@ export class Backups {
       this.#outage = { until: log.now + ms, hangs: dice.chance(0.6) };
       log.tell("-", `the store of backups ${this.#outage.hangs ? "hangs" : "is down"} for ${ms} ms`);
     }
-    for (const end = log.now + TIMEOUT_MS; log.now < this.#outage.until; ) {
+    for (const end = log.now + TIMEOUT_MS; log.now < this.#outage.until;) {
       if (!this.#outage.hangs || log.now >= end) throw new Error("no answer from the store");
       await sleep(life, 500, signal);
       if (signal.aborted) log.reach("a member stops while the store of backups hangs");

@@ -150,7 +150,7 @@ const show = (operations: readonly HistoryOperation[], evidence: string): string
   `${evidence}\n${operations.map((operation) => JSON.stringify(operation)).join("\n")}`;
 
 describe("checkers agree with trying every order", () => {
-  test("histories of a linearizable store pass, with and without an execution order", () => {
+  test("histories of a linearizable store pass, with and without an execution order", async () => {
     const property = fc.property(plansOf, (plans) => {
       const { operations, executed } = linearizableHistory(plans);
       for (const check of [checkByReplay, searchStore, searchRegisters, checkHistory]) {
@@ -160,10 +160,10 @@ describe("checkers agree with trying every order", () => {
       const { verdict, evidence } = checkHistory(operations, { executionOrder: executed });
       assert.equal(verdict, "linearizable", show(operations, `executionOrder: ${evidence}`));
     });
-    fc.assert(property, { numRuns: 2000, seed: 20261123 });
+    await fc.assert(property, { numRuns: 2000, seed: 20261123 });
   });
 
-  test("long ones with many writes of unknown outcome also pass", () => {
+  test("long ones with many writes of unknown outcome also pass", async () => {
     const property = fc.property(
       fc.array(planOf, { minLength: 30, maxLength: 60, size: "max" }),
       fc.integer({ min: 1, max: 4 }),
@@ -179,10 +179,10 @@ describe("checkers agree with trying every order", () => {
           assert.equal(verdict, "linearizable", show(operations, evidence));
       },
     );
-    fc.assert(property, { numRuns: 60, seed: 20261123 });
+    await fc.assert(property, { numRuns: 60, seed: 20261123 });
   });
 
-  test("corrupted ones get the same verdict from every checker", () => {
+  test("corrupted ones get the same verdict from every checker", async () => {
     const counts = { linearizable: 0, violation: 0, seenByValues: 0 };
     const property = fc.property(
       morePlansOf,
@@ -201,12 +201,12 @@ describe("checkers agree with trying every order", () => {
           assert.equal(byValues.verdict, expected, show(operations, byValues.evidence));
       },
     );
-    fc.assert(property, { numRuns: 4000, seed: 20261123 });
+    await fc.assert(property, { numRuns: 4000, seed: 20261123 });
     assert.ok(counts.linearizable > 1000 && counts.violation > 1000, JSON.stringify(counts));
     assert.ok(counts.seenByValues > 300, JSON.stringify(counts));
   });
 
-  test("longer ones with many unknown writes get the same verdict as from the search over the whole store", () => {
+  test("longer ones with many unknown writes get the same verdict as from the search over the whole store", async () => {
     const counts = { linearizable: 0, violation: 0, undecided: 0 };
     const property = fc.property(
       fc.array(planOf, { minLength: 9, maxLength: 14, size: "max" }),
@@ -222,7 +222,7 @@ describe("checkers agree with trying every order", () => {
         assert.equal(verdict, expected.verdict, show(operations, evidence));
       },
     );
-    fc.assert(property, { numRuns: 1000, seed: 20261123 });
+    await fc.assert(property, { numRuns: 1000, seed: 20261123 });
     assert.ok(
       counts.linearizable > 300 && counts.violation > 200 && counts.undecided < 50,
       JSON.stringify(counts),
@@ -283,13 +283,13 @@ function hasOrder(operations: readonly RegisterOperation[]): boolean {
   return false;
 }
 
-test("the search of a register agrees with trying every order, also for operations with several possible effects", () => {
+test("the search of a register agrees with trying every order, also for operations with several possible effects", async () => {
   const counts = { linearizable: 0, violation: 0 };
   const property = fc.property(registerOf, (operations) => {
     const expected = hasOrder(operations) ? "linearizable" : "violation";
     counts[expected] += 1;
     assert.equal(search(registerModel(operations), 100_000).verdict, expected);
   });
-  fc.assert(property, { numRuns: 4000, seed: 20261123 });
+  await fc.assert(property, { numRuns: 4000, seed: 20261123 });
   assert.ok(counts.linearizable > 1000 && counts.violation > 1000, JSON.stringify(counts));
 });

@@ -119,7 +119,7 @@ async function execute(
 }
 
 test("the model gives the same answers as the store", async () => {
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.array(requestOf, { minLength: 1, maxLength: 40, size: "max" }),
     async (requests) => {
       const machine = await KvMachine.open(new MemoryRecordStore());
@@ -134,7 +134,7 @@ test("the model gives the same answers as the store", async () => {
   await fc.assert(property, { numRuns: 300, seed: 20261123 });
 });
 
-test("going back undoes all changes since the mark, and a copy is not affected", () => {
+test("going back undoes all changes since the mark, and a copy is not affected", async () => {
   const property = fc.property(
     fc.array(requestOf, { maxLength: 8 }),
     fc.array(requestOf, { maxLength: 8 }),
@@ -151,7 +151,7 @@ test("going back undoes all changes since the mark, and a copy is not affected",
       assert.equal(copy.identity(), identity);
     },
   );
-  fc.assert(property, { numRuns: 300, seed: 20261123 });
+  await fc.assert(property, { numRuns: 300, seed: 20261123 });
 });
 
 test("keys are in byte order, including characters of four bytes", () => {

@@ -32,7 +32,7 @@ function slotRange(from: Slot, to: Slot): string {
 /** `1 "x" 2-4 noop`: neighbouring slots with equal texts are shown as a range. */
 export function describeSlots(entries: readonly { slot: Slot; text: string }[]): string {
   const parts: string[] = [];
-  for (let i = 0; i < entries.length; ) {
+  for (let i = 0; i < entries.length;) {
     let end = i + 1;
     const first = entries[i]!;
     while (

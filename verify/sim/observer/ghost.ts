@@ -154,7 +154,7 @@ export class Ghost {
   /** `value` is known to be chosen in `slot`. */
   choose(slot: Slot, value: Value): void {
     this.chosen.set(slot, value);
-    for (let next = this.chosen.get(this.chosenPrefix + 1); next !== undefined; ) {
+    for (let next = this.chosen.get(this.chosenPrefix + 1); next !== undefined;) {
       this.chosenPrefix += 1;
       const before = this.memberships.newest.membership;
       const hasChanged = this.memberships.chosen(this.chosenPrefix, next);

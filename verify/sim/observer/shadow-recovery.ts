@@ -100,7 +100,7 @@ async function heldUpTo(
 
 /** For executed slots, the log serves the chosen values to other replicas (L5, F3). */
 async function checkShown(ghost: Ghost, id: ReplicaId, wal: Wal, from: Slot, upTo: Slot): Promise<void> {
-  for (let slot = from + 1; slot <= upTo; ) {
+  for (let slot = from + 1; slot <= upTo;) {
     const entries = await wal.readChosen(slot, READ_BYTES);
     for (const entry of entries) learnsOnlyChosen(ghost, id, entry);
     slot = Math.max(slot + 1, (entries.at(-1)?.slot ?? 0) + 1);

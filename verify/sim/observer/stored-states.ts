@@ -40,7 +40,7 @@ export class StoredStates {
   #compare(id: ReplicaId, store: RecordStore, from: number, to: number): void {
     let seen = from - 1;
     let sub = 0;
-    for (let isMore = true; isMore; ) {
+    for (let isMore = true; isMore;) {
       const records = store.scan(Math.max(seen, from), sub, SLICE);
       for (const { main, sub: place, body } of records) {
         if (main > to) break;

@@ -152,7 +152,7 @@ function drawFaults(random: Dice, end: number, mayDamage: boolean): FaultLine[] 
   const pace = random.decide("hasFrequentFaults", 0.2) ? 500 + random.below(500) : 1000 + random.below(2000);
   const longest = (random.decide("hasLongFaults", 0.5) ? 3200 : 200) + random.below(3000);
   const lines: FaultLine[] = [];
-  for (let at = BEGIN_MS; ; ) {
+  for (let at = BEGIN_MS; ;) {
     at += Math.ceil(pace * (0.2 + 1.6 * random.next()));
     if (at > end) return lines;
     const fault = random.pick(kinds);
@@ -169,7 +169,7 @@ function drawRot(seed: number, end: number): FaultLine[] {
   const lines: FaultLine[] = [];
   if (!random.decide("hasRot", ROTS)) return lines;
   const pace = ROT_MS * (1 + random.below(4));
-  for (let at = BEGIN_MS; ; ) {
+  for (let at = BEGIN_MS; ;) {
     at += Math.ceil(2 * pace * random.next());
     if (at > end) return lines;
     for (const { name } of ROT_FAULTS)
@@ -183,7 +183,7 @@ function drawChanges(seed: number, end: number): FaultLine[] {
   const lines: FaultLine[] = [];
   if (!random.decide("changesMembers", CHANGES)) return lines;
   const pace = CHANGE_MS * (1 + random.below(4));
-  for (let at = BEGIN_MS; ; ) {
+  for (let at = BEGIN_MS; ;) {
     at += Math.ceil(2 * pace * random.next());
     if (at > end) return lines;
     for (const { name } of MEMBER_CHANGES)
@@ -217,7 +217,7 @@ function drawOperations(random: Dice, end: number, replicas: number): OperationL
   for (let client = 1; client <= CLIENTS; client += 1) {
     const own = random.fork(`client ${client}`);
     const requests = new Requests(`${client}`, own, keys, { longest, refusals: 0.05 });
-    for (let at = BEGIN_MS; ; ) {
+    for (let at = BEGIN_MS; ;) {
       at += Math.ceil(2 * pace * own.next());
       if (at > end) break;
       lines.push({ at, client, replica: 1 + own.below(replicas), request: requests.next() });

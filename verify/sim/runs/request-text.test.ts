@@ -41,7 +41,7 @@ test("rejects text that is not a request", () => {
   }
 });
 
-test("any request can be written and parsed again", () => {
+test("any request can be written and parsed again", async () => {
   const text = fc.oneof(fc.string(), fc.stringMatching(/^[\w.+-]{1,4}\.{0,9}$/));
   const optional = <T>(name: string, of: fc.Arbitrary<T>) =>
     fc.oneof(
@@ -77,7 +77,7 @@ test("any request can be written and parsed again", () => {
     },
     { noNullPrototype: true },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(plain(false), txn), (request: Request) => {
       assert.deepEqual(parseRequestText(requestText(request)), request);
     }),

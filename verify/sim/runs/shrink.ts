@@ -43,7 +43,7 @@ export async function shrink(schedule: Schedule, result: RunResult, options: Shr
   await search.keepTheBeginning();
   await search.keepTheEnd();
   await search.withoutWatches();
-  for (let before = -1; before !== search.size; ) {
+  for (let before = -1; before !== search.size;) {
     before = search.size;
     await search.leaveOut("faults");
     await search.hurry();
@@ -180,7 +180,7 @@ class Search {
 
   /** Removes time in which nothing begins. */
   async hurry(): Promise<void> {
-    for (let at = this.#schedule.end; at > 0; ) {
+    for (let at = this.#schedule.end; at > 0;) {
       const times = [...this.#schedule.faults, ...this.#schedule.operations].map((line) => line.at);
       const before = Math.max(0, ...times.filter((time) => time < at));
       const gap = at - before;
@@ -203,7 +203,7 @@ class Search {
   /** Makes faults end earlier. */
   async shorten(): Promise<void> {
     for (const index of this.#schedule.faults.keys()) {
-      for (let isShorter = true; isShorter; ) {
+      for (let isShorter = true; isShorter;) {
         const { faults } = this.#schedule;
         const duration = Math.floor(faults[index]!.duration / 2);
         if (duration < LEAST_DURATION_MS) break;

@@ -33,7 +33,7 @@ export class RowCounts {
     const { table, stored } = this.#match;
     const rowid = `live.${quoted(table.rowid!)}`;
     this.#scan += 1;
-    for (let start: unknown = -(2n ** 63n); start !== undefined; ) {
+    for (let start: unknown = -(2n ** 63n); start !== undefined;) {
       const rest = `FROM ${inMain(table)} AS live WHERE ${rowid} >= ${start} ORDER BY ${rowid}`;
       const [, next] = await this.#session.run([
         `UPDATE ${this.#name} SET count = iif(scan = ${this.#scan}, count, 0) + times, scan = ${this.#scan}

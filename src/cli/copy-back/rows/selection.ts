@@ -109,7 +109,7 @@ export class Selection {
     ];
     const maxRows = Math.min(pageRows, Math.floor(MAX_PARAMETERS / shared.length));
     let limit = Math.min(maxRows, 16);
-    for (let { first } = span; first <= span.last; ) {
+    for (let { first } = span; first <= span.last;) {
       const query = `${this.#query(values, `selected.number >= ${first}`)} ORDER BY selected.number LIMIT ${limit}`;
       const rows = await this.#session.rows<LiteralRow>(query).catch((error: unknown) => {
         if (error instanceof ShellError && error.code === "SQLITE_TOOBIG" && limit > 1) return null;

@@ -22,7 +22,7 @@ export async function* renewals(
   renew: () => Promise<LeaseKeepAliveResponse>,
   time: Time = REAL_TIME,
 ): AsyncGenerator<LeaseKeepAliveResponse> {
-  for (let endsAt = 0; ; ) {
+  for (let endsAt = 0; ;) {
     const sentAt = time.now();
     const response = await renewBefore(endsAt, renew, time);
     yield response;

@@ -169,7 +169,7 @@ class Mirror {
       );
     const { header, count } = await read({ countOnly: true });
     const { revision } = header!;
-    for (let { key } = this.#span; ; ) {
+    for (let { key } = this.#span; ;) {
       const { kvs, more } = await read({ key, revision, limit: PAGE_KEYS });
       let batch: RequestOp[] = [];
       let bytes = 0;

@@ -50,7 +50,7 @@ function readHidden(): Promise<string> {
 /** Reads byte by byte, because what follows the line is for the command, or for a program that it runs. */
 export async function readLine(): Promise<string> {
   const line = Buffer.alloc(MAX_LINE_BYTES);
-  for (let length = 0; length < MAX_LINE_BYTES; ) {
+  for (let length = 0; length < MAX_LINE_BYTES;) {
     try {
       const isAtEnd = readSync(0, line, length, 1, null) === 0 || line[length] === NEWLINE;
       if (isAtEnd) return line.toString("utf8", 0, length).replace(/\r$/, "");

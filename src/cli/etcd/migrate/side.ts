@@ -114,7 +114,7 @@ export class Side {
 
   /** All keys at this revision, in order. */
   async *keys(revision: number, keysOnly = false): AsyncGenerator<KeyValue> {
-    for (let key = ZERO, limit = FIRST_PAGE_KEYS, most = MAX_PAGE_KEYS; ; ) {
+    for (let key = ZERO, limit = FIRST_PAGE_KEYS, most = MAX_PAGE_KEYS; ;) {
       const request = RangeRequest.fromPartial({ key, rangeEnd: ZERO, revision, limit, keysOnly });
       const page = await this.ask(KVDefinition, KVDefinition.methods.range, request).catch(
         (error: unknown) => {

@@ -8,8 +8,7 @@ import { isSameSocket, parseUrl } from "../../daemon/urls.js";
 import { UsageError } from "../../failures.js";
 
 export type HealthCheck =
-  | { readonly kind: "url"; readonly url: URL }
-  | { readonly kind: "line"; readonly line: string };
+  { readonly kind: "url"; readonly url: URL } | { readonly kind: "line"; readonly line: string };
 
 /** An address with another scheme, or with none. No shell would find such a command. */
 const LIKE_AN_ADDRESS = /^(?:\w+:\/\/|[\w.[\]:-]*:\d+(?:\/|$))/;

@@ -2,7 +2,7 @@
 // 5.5.1 have read, where SET was "set".
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { type ParsedVariables, parseVariables } from "./variables-file.js";
 
 /** A file, and its value of A for each reader. Null means that Compose refuses the file. */
@@ -83,9 +83,9 @@ test("a value gets no warning if Compose or dotenv agrees, and the other's readi
   }
 });
 
-test("the advised quotes give any value, without a warning", () => {
+test("the advised quotes give any value, without a warning", async () => {
   const unit = fc.constantFrom(..."\\'\"`$#{ \t\n\u00a0nrtAB");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string({ unit }), (value) => {
       const quoted = value.includes("'") ? `"${value.replace(/[\\"$]/g, "\\$&")}"` : `'${value}'`;
       assert.deepEqual(parse(`A=${quoted}\n`), { variables: new Map([["A", value]]), warnings: [] });

@@ -1,7 +1,7 @@
 // Passes the kernel's requests to a file system. Rule: this process never touches the mount, not even with `stat`,
 // because it would wait for its own answer.
 import { closeSync, constants, writeSync } from "node:fs";
-import { Socket, type SocketConstructorOpts } from "node:net";
+import { Socket } from "node:net";
 import { codeOf } from "../../../base/thrown.js";
 import type { FileSystem } from "../../../volume/files/file-system.js";
 import { answer, type Observer } from "../../../volume/fuse/answers.js";
@@ -73,9 +73,16 @@ function listenTo(
 ): { readonly requests: Socket; readonly descriptor: number } {
   const [descriptor, unused] = socketPair(call);
   const buffer = Buffer.alloc(REQUEST_BYTES);
-  const callback = (length: number): void => onRequest(Buffer.from(buffer.subarray(0, length)));
-  const options = { fd: descriptor, readable: true, writable: false, onread: { buffer, callback } };
-  const requests = new Socket(options as SocketConstructorOpts);
+  const callback = (length: number): boolean => {
+    onRequest(Buffer.from(buffer.subarray(0, length)));
+    return true;
+  };
+  const requests = new Socket({
+    fd: descriptor,
+    readable: true,
+    writable: false,
+    onread: { buffer, callback },
+  });
   call("fcntl", device, F_SETFL, constants.O_NONBLOCK);
   call("dup3", device, descriptor, O_CLOEXEC);
   closeSync(device);

@@ -40,7 +40,7 @@ export class Shell {
   async run(parts: AsyncIterable<Item[]> | Iterable<Item[]>, signal: AbortSignal): Promise<void> {
     try {
       for await (const items of parts) {
-        for (let next = 0; next < items.length && !this.hasQuit; )
+        for (let next = 0; next < items.length && !this.hasQuit;)
           next += await this.#runSome(items, next, signal);
         if (this.hasQuit) break;
       }

@@ -36,7 +36,7 @@ export class Spool {
 
   async *pages(signal: AbortSignal): AsyncIterable<Page> {
     let done = 0;
-    for (let limit = PAGE_ROWS; ; ) {
+    for (let limit = PAGE_ROWS; ;) {
       try {
         const sql = `SELECT * FROM ${this.#table} WHERE rowid > ${done} ORDER BY rowid LIMIT ${limit}`;
         const { rows } = await this.#run([sql], signal);

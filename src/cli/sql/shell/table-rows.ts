@@ -21,7 +21,7 @@ export async function* pagesOf(read: Read, { name, columns, key }: TableShape): 
   const select = `SELECT ${columns.map(quoted).map(tagged)} FROM main.${quoted(name)}`;
   const order = key.map(({ column, collation }) => `${quoted(column)} COLLATE ${quoted(collation)}`);
   let last: StoredValue[] = [];
-  for (let limit = PAGE_ROWS; ; ) {
+  for (let limit = PAGE_ROWS; ;) {
     // The plus removes the affinity of a cast.
     const bounds = last.map(
       (value, i) => `+${isFloat(value) ? "?" : taggedLiteral(value)} COLLATE ${quoted(key[i]!.collation)}`,

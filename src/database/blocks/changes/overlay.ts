@@ -176,7 +176,7 @@ export class Overlay implements ByteFile {
     const writer = ByteWriter.forShort();
     if (unsent.length > MANY_BLOCKS)
       writer.reserve(Math.min(pieceBytes, unsent.length * BLOCK_BYTES) + 2 * BLOCK_BYTES);
-    for (let count = 0; count < pieceBlocks && writer.length < pieceBytes; ) {
+    for (let count = 0; count < pieceBlocks && writer.length < pieceBytes;) {
       const block = unsent.pop();
       if (block === undefined) break;
       if (this.#encode(writer, block)) count += 1;

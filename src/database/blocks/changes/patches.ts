@@ -99,7 +99,7 @@ interface Range {
 export function* patchesIn(
   patches: Uint8Array,
 ): Generator<Omit<Block, "bytes"> & { readonly ranges: Range[] }> {
-  for (const reader = new ByteReader(patches); !reader.atEnd && !reader.failed; ) {
+  for (const reader = new ByteReader(patches); !reader.atEnd && !reader.failed;) {
     const number = reader.varint();
     const sum = reader.u32();
     const ranges: Range[] = [];

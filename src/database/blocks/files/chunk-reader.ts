@@ -24,7 +24,7 @@ export class ChunkReader {
 
   /** The next `length` bytes, or fewer at the end. */
   async *stream(length = Number.POSITIVE_INFINITY): AsyncGenerator<Uint8Array> {
-    for (let left = length; left > 0; ) {
+    for (let left = length; left > 0;) {
       if (this.#rest.length === 0) {
         const next = await this.#chunks.next();
         if (next.done === true) return;

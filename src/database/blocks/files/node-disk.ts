@@ -72,7 +72,7 @@ export function writableFile(path: string, descriptor: number): TemporaryFile {
   return {
     ...readableFile(path, descriptor),
     write(position, bytes) {
-      for (let done = 0; done < bytes.length; )
+      for (let done = 0; done < bytes.length;)
         done += writeSync(descriptor, bytes, done, bytes.length - done, position + done);
     },
     close: () => closeSync(descriptor),
@@ -85,7 +85,7 @@ async function openStored(path: string, mustSync: boolean): Promise<StoredFile> 
     ...readableFile(path, handle.fd),
     size: async () => (await handle.stat()).size,
     async write(position, bytes) {
-      for (let done = 0; done < bytes.length; )
+      for (let done = 0; done < bytes.length;)
         done += (await handle.write(bytes, done, bytes.length - done, position + done)).bytesWritten;
     },
     truncate: (size) => handle.truncate(size),

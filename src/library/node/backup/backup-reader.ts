@@ -42,7 +42,7 @@ export class BackupReader {
 
   /** Fills `into` with the state's bytes from `position` on. Throws `BadBackup`, also beyond the end. */
   read(position: number, into: Uint8Array): Uint8Array {
-    for (let done = 0; done < into.length; ) {
+    for (let done = 0; done < into.length;) {
       const frame = this.#frames[Math.floor((position + done) / PAYLOAD_BYTES)];
       const offset = FRAME_HEAD + ((position + done) % PAYLOAD_BYTES);
       if (frame === undefined || offset >= frame.bytes) throw this.#damaged();

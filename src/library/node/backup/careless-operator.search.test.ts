@@ -397,12 +397,13 @@ class Run {
     const saved = this.#goodBackups().filter(({ isSaved, kind }) => isSaved && kind !== "fixed name");
     for (const job of saved) {
       // Saves by hand in the same second get the next ones as their names.
-      const isClose = Math.abs(job.at - newest.at) < JOBS * 1000;
-      const isEarlier = this.#jobs.indexOf(job) <= this.#jobs.indexOf(newest);
+      const isClose: boolean = Math.abs(job.at - newest.at) < JOBS * 1000;
+      const isEarlier: boolean = this.#jobs.indexOf(job) <= this.#jobs.indexOf(newest);
       assert.ok(isEarlier || isClose, `findsNewest: ${newest.title} hides ${job.title}`);
-      const { history, isTwin } = newest.cluster;
-      const isUnknowable = isTwin ? history.includes(job) || job.kind === "by hand" : job.cluster.isTwin;
-      const isOfCopy =
+      const isUnknowable: boolean = newest.cluster.isTwin
+        ? newest.cluster.history.includes(job) || job.kind === "by hand"
+        : job.cluster.isTwin;
+      const isOfCopy: boolean =
         newest.kind === "scheduled" && job.cluster !== newest.cluster && job.kind === "scheduled";
       assert.ok(
         !isOfCopy || isUnknowable || isClose,

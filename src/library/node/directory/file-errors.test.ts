@@ -95,7 +95,7 @@ test("a directory in place of a file, and links that lead nowhere", async () => 
 
 test("errors without a path name the directory, and errors of other files and of the network are left alone", () => {
   const failed = (code: string, syscall: string, path?: string) =>
-    Object.assign(new Error(`${code}: failed`), { code, syscall, path });
+    Object.assign(new Error(`${code}: failed`), { code, syscall }, path && { path });
   assert.match(fileSentence(failed("EROFS", "open", "/d/lock"), "/d"), /^\/d\/lock: .* read-only; mount it/);
   assert.match(ofDataDirectory(failed("EIO", "fsync"), "/d").message, /^\/d: EIO: failed; check the disk/);
   const other = failed("ENOENT", "open", "/data/of/the/machine");

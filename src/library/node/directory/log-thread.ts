@@ -176,7 +176,7 @@ export class LogThread implements FileCalls {
       return;
     }
     const buffer = request[3];
-    this.#port.postMessage(request, buffer && [buffer]);
+    this.#port.postMessage(request, buffer === undefined ? [] : [buffer]);
     this.#wake(answered);
   }
 

@@ -66,7 +66,7 @@ export class DirectoryLog {
   /** A slot has the time of its latest command. */
   async *parts(after: Slot = this.after, upTo: Slot = this.upTo): AsyncGenerator<LogPart> {
     const digests = await readDigests(this.#disk);
-    for (let next = after + 1; next <= upTo; ) {
+    for (let next = after + 1; next <= upTo;) {
       const entries = (await this.#read(next)).slice(0, upTo - next + 1).map(({ slot, value }) => {
         const times = commandsIn(value).flatMap((command) => this.#timeOf(command) ?? []);
         return { slot, value, time: times.length === 0 ? undefined : Math.max(...times) + 1 };

@@ -45,7 +45,7 @@ async function listed(since: number, until: number, ...logs: Log[]): Promise<str
     const writer = await ChainWriter.begin(place, log, backup, { slot: 0, sum: 0, time: 1 });
     while (writer.end.slot < times.length) await writer.append(times.length, 0, 1);
   }
-  const archive = await Archive.open(to, assert.fail, LATEST);
+  const archive = await Archive.open(to, () => assert.fail("nothing is encrypted"), LATEST);
   const words: string[] = [];
   for await (const stretch of stretchesOf(archive, archive.chains())) {
     if (stretch.isFork) words.push("fork");

@@ -85,7 +85,7 @@ export class Bucket {
 
   async *read(key: string, signal?: AbortSignal): AsyncGenerator<Uint8Array> {
     const headers: Record<string, string> = {};
-    for (let at = 0, size = 1; at < size; ) {
+    for (let at = 0, size = 1; at < size;) {
       headers.range = `bytes=${at}-${at + PART_BYTES - 1}`;
       const answer = await this.#call("GET", key, { headers, signal });
       const { etag, "content-range": range, "content-length": length } = answer.headers;

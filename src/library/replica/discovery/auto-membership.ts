@@ -201,7 +201,7 @@ export class AutoMembership implements MembershipPolicy {
   async resign(): Promise<void> {
     const { clock } = this.#ports;
     this.#isResigning = true;
-    for (const end = clock.now() + RESIGN_MS; this.#replica().isOpen && clock.now() < end; ) {
+    for (const end = clock.now() + RESIGN_MS; this.#replica().isOpen && clock.now() < end;) {
       if (await inTime(clock, end - clock.now(), this.#announce(true))) return;
       await sleep(clock, ASK_AGAIN_MS);
     }

@@ -49,7 +49,7 @@ export function judge(answers: readonly Answered[], listed: readonly string[], a
       return "foreign";
     return asker.expects(one) ? "trusted" : "doubtful";
   };
-  for (let known = -1; known < scope.size + vouched.size; ) {
+  for (let known = -1; known < scope.size + vouched.size;) {
     known = scope.size + vouched.size;
     for (const info of answers.flatMap((one) => (standingOf(one) === "trusted" && infoIn(one)) || [])) {
       if (info.running !== undefined) for (const peer of info.running.linked ?? []) vouched.add(peer);

@@ -101,7 +101,7 @@ export class SplitFile implements DiskFile {
 
   *#spans(from: number, length: number): Generator<Span> {
     const end = Math.min(from + length, this.#bytes);
-    for (let at = from; at < end; ) {
+    for (let at = from; at < end;) {
       const position = at % this.#partBytes;
       const part = this.#parts.get(Math.floor(at / this.#partBytes))!;
       const span = { part, position, length: Math.min(end - at, this.#partBytes - position) };

@@ -32,7 +32,7 @@ export class SteppedFile {
   }
 
   async write(position: number, bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       if (this.#unsynced >= STEP_BYTES) await this.#beginSync();
       const piece = bytes.subarray(at, at + STEP_BYTES - this.#unsynced);
       const to = position + at;
@@ -84,7 +84,7 @@ class FrameWriter {
   }
 
   async add(kind: FrameKind, bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       // A full frame is written when the next byte comes: until then it may be the last one.
       if (this.#filled === FRAME_BYTES) await this.end(kind);
       const piece = bytes.subarray(at, at + FRAME_BYTES - this.#filled);

@@ -41,7 +41,7 @@ export class Timeline {
 
   #countBefore(slot: Slot): number {
     let low = 0;
-    for (let high = this.#marks.length; low < high; ) {
+    for (let high = this.#marks.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.#marks[middle]!.slot < slot) low = middle + 1;
       else high = middle;

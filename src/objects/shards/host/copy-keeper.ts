@@ -56,7 +56,7 @@ export class CopyKeeper {
     const { hub, folders, dataDir, platform } = this.#options;
     const { clock } = platform;
     const shard = this.#shard;
-    for (let restartMs = FIRST_RESTART_MS; !this.#isClosing; ) {
+    for (let restartMs = FIRST_RESTART_MS; !this.#isClosing;) {
       const begun = clock.now();
       try {
         const found = await findCopy(folders, dataDir, shard);

@@ -51,7 +51,7 @@ export async function drainNode(overview: Overview, node: NodeId): Promise<void>
 async function markAsDraining(overview: Overview, node: NodeId): Promise<void> {
   const group = overview.placementGroup;
   const { replica, embedded } = group;
-  for (let isMarked = false; !isMarked; ) {
+  for (let isMarked = false; !isMarked;) {
     const plan = await embedded.read("plan");
     const nodes = executing(replica.members()).map(({ id }) => id);
     if (!nodes.includes(node)) return replica.removeMember(node);

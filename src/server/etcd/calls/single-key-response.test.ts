@@ -17,8 +17,8 @@ const kvs = fc.record({
   lease: fc.oneof(fc.constant(0n), fc.bigInt(-(2n ** 63n), 2n ** 63n - 1n)),
 });
 
-test("the bytes are those of the generated codecs", () => {
-  fc.assert(
+test("the bytes are those of the generated codecs", async () => {
+  await fc.assert(
     fc.property(headers, fc.option(kvs, { nil: undefined }), fc.nat(1), (header, kv, count) => {
       const { clusterId, memberId, revision, raftTerm } = header;
       const responses = new SingleKeyResponses(clusterId, memberId);
@@ -34,8 +34,8 @@ test("the bytes are those of the generated codecs", () => {
   );
 });
 
-test("so are those for transactions of puts", () => {
-  fc.assert(
+test("so are those for transactions of puts", async () => {
+  await fc.assert(
     fc.property(headers, fc.boolean(), fc.nat(128), (some, succeeded, puts) => {
       const header = { ...some, revision: Math.max(1, some.revision) };
       const { clusterId, memberId, revision, raftTerm } = header;

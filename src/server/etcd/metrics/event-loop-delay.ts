@@ -1,6 +1,6 @@
 // Measures how late the event loop runs its tasks, since the last call of `take`, whoever made it. A long stall counts
 // once, however many calls it delays, so it shows in the maximum and hardly in the percentiles.
-import { type IntervalHistogram, monitorEventLoopDelay } from "node:perf_hooks";
+import { type ELDHistogram, monitorEventLoopDelay } from "node:perf_hooks";
 
 /**
  * Time between two ticks, each of which wakes an idle member. Node.js counts it as delay, so it is subtracted; a stall
@@ -20,10 +20,7 @@ export interface Delays {
 
 export const NO_DELAYS: Delays = { mean: 0, p50: 0, p90: 0, p99: 0, p999: 0, max: 0 };
 
-type Histogram = Pick<
-  IntervalHistogram,
-  "count" | "mean" | "max" | "percentile" | "reset" | "enable" | "disable"
->;
+type Histogram = Pick<ELDHistogram, "count" | "mean" | "max" | "percentile" | "reset" | "enable" | "disable">;
 
 export class EventLoopDelay {
   readonly #histogram: Histogram;

@@ -124,7 +124,7 @@ export class Compactor {
   }
 
   async #pruneAll(target: number): Promise<void> {
-    for (let next: string | null = ""; next !== null; ) {
+    for (let next: string | null = ""; next !== null;) {
       const removed = new RevisionQueue(this.#store.sizes);
       while (next !== null && removed.size < this.#store.sizes.roundRemovals) {
         next = this.#pruneSlice(next, target, removed);

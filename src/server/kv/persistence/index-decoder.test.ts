@@ -31,7 +31,7 @@ function filled(): { index: KeyIndex; chunks: Uint8Array[] } {
   }
   const store = new MvccStore(new MemoryRecordStore(), index, main, NEVER_COMPACTED, FRESH_DIGEST, 0);
   const chunks: Uint8Array[] = [];
-  for (let next: string | null = ""; next !== null; ) {
+  for (let next: string | null = ""; next !== null;) {
     const encoder: ChunkEncoder = new ChunkEncoder(store, next, main, main, IN_CHUNK);
     while (!encoder.step());
     chunks.push(encoder.take().subarray(SEAL_BYTES));

@@ -161,7 +161,7 @@ function* framesWith<T>(
   write: WriteChange<T>,
   bytes: number,
 ): Iterable<Uint8Array> {
-  for (let at = 0; at < changes.length; ) {
+  for (let at = 0; at < changes.length;) {
     yield framed((writer) => {
       writer.u8(kind);
       for (; at < changes.length && writer.length < bytes; at += 1) write(writer, changes[at]!);

@@ -101,7 +101,7 @@ class EntryFrames {
 
   /** The stored records below revision `end`. */
   async *ofStore(end: number): AsyncGenerator<Uint8Array> {
-    for (let hasMore = true; hasMore; ) {
+    for (let hasMore = true; hasMore;) {
       hasMore = false;
       this.#records.visitEntries(this.#next.main, this.#next.sub, (entry) => {
         this.#take(entry, end);

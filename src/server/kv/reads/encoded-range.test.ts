@@ -50,8 +50,8 @@ const aRequest = fc
   })
   .map(({ key, ...more }) => range(key, more));
 
-test("the bytes are the same however the read is divided into steps", () => {
-  fc.assert(
+test("the bytes are the same however the read is divided into steps", async () => {
+  await fc.assert(
     fc.property(
       aRequest,
       fc.array(fc.integer({ min: 1, max: 500 }), { minLength: 1 }),
@@ -74,7 +74,7 @@ test("a step reads and encodes no more than its budget allows, sorted or not", (
   for (const sortTarget of [SortTarget.KEY, SortTarget.VALUE]) {
     const read = new EncodedRange(new RangeRead(store, range("\0", { rangeEnd: "\0", sortTarget })));
     const sizes: number[] = [];
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       isDone = read.step({ left: 100 });
       sizes.push(RangeResponse.decode(read.parts.at(-1)!).kvs.length);
     }

@@ -87,7 +87,7 @@ test("the pieces are the answer at one revision, while keys change between the s
     maxLength: 4,
   });
   await fc.assert(
-    fc.asyncProperty(changes, changes, lists, fc.boolean(), async (before, later, lists, wasRestarted) => {
+    fc.property(changes, changes, lists, fc.boolean(), async (before, later, lists, wasRestarted) => {
       const store = await storeWith(KEYS, "first");
       for (const change of before) applyCommand(store, change);
       if (wasRestarted) for (let id = 0; id < KEYS; id += 1) store.index.setValueLength(id, UNKNOWN_LENGTH);

@@ -27,7 +27,7 @@ class Work {
   *#read(budget: Budget): Generator<undefined, string> {
     this.isHeld = true;
     try {
-      for (let left = this.cost; ; ) {
+      for (let left = this.cost; ;) {
         const spent = Math.min(budget.left, left);
         left -= spent;
         budget.left -= spent;

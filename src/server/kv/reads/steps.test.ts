@@ -4,9 +4,9 @@ import { test } from "node:test";
 import { fc } from "../../../../test/support/seeded.js";
 import { orderOf } from "./steps.js";
 
-test("the order is that of a stable sort, and no step compares more than a few items", () => {
+test("the order is that of a stable sort, and no step compares more than a few items", async () => {
   const lists = fc.array(fc.integer({ min: 0, max: 20 }), { maxLength: 400, size: "max" });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, fc.integer({ min: 1, max: 100 }), (items, slice) => {
       const budget = { left: slice };
       let comparisons = 0;

@@ -23,7 +23,7 @@ export function* visitInSteps(
   budget: Budget,
   visit: (key: string, id: number) => boolean,
 ): Steps<void> {
-  for (let from = start; ; ) {
+  for (let from = start; ;) {
     let isPaused = false;
     index.visit(from, end, (key, id) => {
       if (budget.left <= 0) {

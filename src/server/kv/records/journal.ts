@@ -69,7 +69,7 @@ export class JournalCommit<Change> {
     const { generation } = this.#place;
     let { chunks, bytes } = this.#place;
     const added: CheckpointChunk[] = [];
-    for (let at = 0; at < this.#written.length; ) {
+    for (let at = 0; at < this.#written.length;) {
       if (added.length > 0) await yieldToLoop();
       const writer = ByteWriter.forShort();
       // For the seal.

@@ -26,7 +26,7 @@ class Layer {
     const { starts, records } = this;
     if (this.next - this.first === starts.length) return Math.max(0, main - this.first);
     let low = 0;
-    for (let high = starts.length; low < high; ) {
+    for (let high = starts.length; low < high;) {
       const middle = (low + high) >>> 1;
       if (records[starts[middle]!]!.main < main) low = middle + 1;
       else high = middle;

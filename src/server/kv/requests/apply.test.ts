@@ -28,7 +28,7 @@ const SLICE = 2_000;
 /** The first commit writes a whole checkpoint, in many steps. */
 const PACE = checkpointing(1, 2 * KEYS, 0, 100);
 
-const turn = () => new Promise<void>(setImmediate);
+const turn = () => new Promise<void>((resolve) => setImmediate(resolve));
 const all = range("k", { rangeEnd: "l" });
 const allExist = compare("k", {
   rangeEnd: bytes("l"),

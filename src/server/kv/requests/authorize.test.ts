@@ -44,30 +44,27 @@ test("a restart and a snapshot keep users, roles and the owners of sessions", as
     secret: fc.constant(bytes("another")),
     permission: fc.constantFrom(PERMISSION, { ...PERMISSION, permType: 0 as const, rangeEnd: bytes("\0") }),
   });
-  const property = fc.asyncProperty(
-    fc.array(fc.array(order), { minLength: 1, maxLength: 4 }),
-    async (commits) => {
-      const medium = new MemoryMedium();
-      const machine = await secured(medium);
-      apply(machine, { kind: "sessionOpen", id: 5, caller: APP });
-      for (const [at, orders] of commits.entries()) {
-        for (const one of orders) apply(machine, accountCommand(one, MEMBER));
-        await machine.commit(at + 1, bytes(""));
-      }
-      const expected = await stateOf(machine);
-      const otherMedium = new MemoryMedium();
-      const other = await secured(otherMedium);
-      apply(other, accountCommand({ action: "userAdd", user: "replaced" }, MEMBER));
-      await other.commit(1, bytes(""));
-      await other.restore(machine.snapshot());
-      assert.deepEqual(await stateOf(other), expected);
-      await other.commit(9, bytes(""));
-      await Promise.all([machine.close(), other.close()]);
-      for (const each of [medium, otherMedium]) {
-        assert.deepEqual(await stateOf(await KvMachine.open(new MemoryRecordStore(each))), expected);
-      }
-    },
-  );
+  const property = fc.property(fc.array(fc.array(order), { minLength: 1, maxLength: 4 }), async (commits) => {
+    const medium = new MemoryMedium();
+    const machine = await secured(medium);
+    apply(machine, { kind: "sessionOpen", id: 5, caller: APP });
+    for (const [at, orders] of commits.entries()) {
+      for (const one of orders) apply(machine, accountCommand(one, MEMBER));
+      await machine.commit(at + 1, bytes(""));
+    }
+    const expected = await stateOf(machine);
+    const otherMedium = new MemoryMedium();
+    const other = await secured(otherMedium);
+    apply(other, accountCommand({ action: "userAdd", user: "replaced" }, MEMBER));
+    await other.commit(1, bytes(""));
+    await other.restore(machine.snapshot());
+    assert.deepEqual(await stateOf(other), expected);
+    await other.commit(9, bytes(""));
+    await Promise.all([machine.close(), other.close()]);
+    for (const each of [medium, otherMedium]) {
+      assert.deepEqual(await stateOf(await KvMachine.open(new MemoryRecordStore(each))), expected);
+    }
+  });
   await fc.assert(property, { numRuns: 40 });
 });
 

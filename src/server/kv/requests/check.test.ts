@@ -141,7 +141,7 @@ describe("encoding of commands", () => {
     assert.deepEqual(command, compact(Number.MAX_SAFE_INTEGER));
   });
 
-  test("any bytes are rejected by the decoder, or give a result or a refusal", () => {
+  test("any bytes are rejected by the decoder, or give a result or a refusal", async () => {
     const all = [put("a", "b"), commands[3]!, del("a", "\0"), ...ofSessions];
     const base = all.map(encodeCommand);
     const any = fc.oneof(
@@ -153,7 +153,7 @@ describe("encoding of commands", () => {
       }),
     );
     const store = new MvccStore(new MemoryRecordStore(), new KeyIndex(), 1, -1, FRESH_DIGEST);
-    fc.assert(
+    await fc.assert(
       fc.property(any, (bytes) => {
         let command: KvCommand;
         try {
@@ -175,11 +175,11 @@ describe("encoding of commands", () => {
 });
 
 describe("keys", () => {
-  test("latin1 strings keep every byte, at any length, and sort like the bytes", () => {
+  test("latin1 strings keep every byte, at any length, and sort like the bytes", async () => {
     const all = Uint8Array.from({ length: 70_000 }, (_, i) => i);
     assert.deepEqual(bytesOfLatin1(latin1OfBytes(all)), all);
     assert.equal(latin1OfBytes(new Uint8Array(0)), "");
-    fc.assert(
+    await fc.assert(
       fc.property(fc.uint8Array(), fc.uint8Array(), (a, b) => {
         const texts = Math.sign(Buffer.compare(a, b));
         const order = latin1OfBytes(a) < latin1OfBytes(b) ? -1 : latin1OfBytes(a) > latin1OfBytes(b) ? 1 : 0;
@@ -188,10 +188,10 @@ describe("keys", () => {
     );
   });
 
-  test("a set of ranges contains the keys that one of its ranges contains", () => {
+  test("a set of ranges contains the keys that one of its ranges contains", async () => {
     const key = fc.constantFrom("", "a", "aa", "b", "c", "d", "e");
     const ranges = fc.array(fc.tuple(key, fc.option(key)), { maxLength: 12 });
-    fc.assert(
+    await fc.assert(
       fc.property(ranges, key, (added, asked) => {
         const set = new KeyRanges();
         for (const [start, end] of added) set.add(start, end);

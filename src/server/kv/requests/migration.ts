@@ -101,7 +101,7 @@ function continues(before: KeyState, { modRevision, createRevision, version }: K
 }
 
 function addChanges(store: MvccStore, { changes, revision, compactRevision }: MigrationStep): void {
-  for (let at = 0; at < changes.length; ) {
+  for (let at = 0; at < changes.length;) {
     const main = changes[at]!.modRevision;
     store.skipTo(main - 1);
     store.beginChange();

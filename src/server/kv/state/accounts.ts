@@ -53,10 +53,7 @@ export interface Role {
 }
 
 export type AccountChange =
-  | AuthSettings
-  | User
-  | Role
-  | { readonly kind: "noUser" | "noRole"; readonly name: string };
+  AuthSettings | User | Role | { readonly kind: "noUser" | "noRole"; readonly name: string };
 
 /** What all roles of a user allow together. */
 export interface Rights {

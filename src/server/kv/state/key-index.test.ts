@@ -141,13 +141,13 @@ describe("key index", () => {
     assert.deepEqual(visited("b", "a"), []);
   });
 
-  test("after any puts, deletes and compactions the index has the same changes as a plain list", () => {
+  test("after any puts, deletes and compactions the index has the same changes as a plain list", async () => {
     const step = fc.record({
       key: fc.constantFrom("a", "b", "c"),
       kind: fc.constantFrom("put", "put", "put", "delete", "prune"),
       back: fc.nat(8),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 400, size: "max" }), (steps) => {
         const index = new KeyIndex();
         const model = new Map<string, [number, boolean][]>();

@@ -9,8 +9,7 @@ import { Lease } from "./lease.js";
 
 /** What the journal and a snapshot have of a lease that exists: its grant, and perhaps a checkpoint. */
 export type StoredLease =
-  | (Pick<Lease, "id" | "ttl" | "grant"> & { readonly owner?: number })
-  | LeaseCheckpoint;
+  (Pick<Lease, "id" | "ttl" | "grant"> & { readonly owner?: number }) | LeaseCheckpoint;
 
 /** A bigint is the id of a lease that has ended. */
 export type LeaseChange = StoredLease | bigint;

@@ -72,7 +72,7 @@ export class RevisionRuns {
       for (let i = 0; i < length; i += 1) this.#set(to + i, this.main(from + i), this.mark(from + i));
       return;
     }
-    for (let done = 0; done < length; ) {
+    for (let done = 0; done < length;) {
       const source = (from + done) & PAGE_MASK;
       const target = (to + done) & PAGE_MASK;
       const rows = Math.min(length - done, PAGE - source, PAGE - target);

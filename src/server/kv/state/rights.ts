@@ -27,7 +27,7 @@ export class KeyRights {
 
   /** A range may be covered by several roles together. An empty one needs the right to its start. */
   allows(right: Right, { start, end, isSingle }: Bounds): boolean {
-    for (let from = start; ; ) {
+    for (let from = start; ;) {
       let reach: string | null = from;
       for (const part of this.#parts) {
         reach = part[right].firstMissing(reach);

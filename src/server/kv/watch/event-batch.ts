@@ -82,7 +82,7 @@ export function partsOf(events: readonly Uint8Array[], bytes: number): Uint8Arra
     return [joined];
   }
   const parts: Uint8Array[] = [];
-  for (let i = 0; i < events.length; ) {
+  for (let i = 0; i < events.length;) {
     const { buffer, byteOffset: start } = events[i]!;
     let end = start;
     for (; events[i]?.buffer === buffer && events[i]!.byteOffset === end; i += 1) end += events[i]!.length;

@@ -38,7 +38,7 @@ const ALL: Interest = {
   withPrevious: false,
 };
 
-const yieldToLoop = (): Promise<void> => new Promise(setImmediate);
+const yieldToLoop = (): Promise<void> => new Promise((resolve) => setImmediate(resolve));
 
 async function settled(): Promise<void> {
   for (let i = 0; i < 20; i += 1) await yieldToLoop();

@@ -40,7 +40,7 @@ export function loggedPagesOf(path: string): Set<number> {
     const head = Buffer.alloc(LOG_HEAD);
     readSync(log, head, 0, LOG_HEAD, 0);
     const salt = head.readBigUInt64BE(16);
-    for (let at = LOG_HEAD; readSync(log, head, 0, FRAME_HEAD, at) === FRAME_HEAD; ) {
+    for (let at = LOG_HEAD; readSync(log, head, 0, FRAME_HEAD, at) === FRAME_HEAD;) {
       // The rest is from before the last checkpoint.
       if (head.readBigUInt64BE(8) !== salt) break;
       positions.add((head.readUInt32BE(0) - 1) * PAGE_BYTES);

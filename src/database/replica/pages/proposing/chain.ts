@@ -138,7 +138,7 @@ export class Chain {
     const replica = this.#replica;
     const next = (): Link | undefined => this.#expectedOf(links)[0];
     this.#proposeHeld();
-    for (let overdue: Link | undefined; next() !== undefined; ) {
+    for (let overdue: Link | undefined; next() !== undefined;) {
       await waitUntil(replica, () => next() === undefined, { at: replica.clock.now() + PATIENCE_MS });
       const late = next();
       if (late === undefined) break;

@@ -94,7 +94,7 @@ export class Journal implements BlockHolder, Tally {
   /** How many of its blocks have a lower number. */
   countBelow(block: number): number {
     let low = 0;
-    for (let high = this.blocks; low < high; ) {
+    for (let high = this.blocks; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.numbers[middle]! < block) low = middle + 1;
       else high = middle;

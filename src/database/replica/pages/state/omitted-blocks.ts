@@ -67,7 +67,7 @@ export class Omissions {
 
   countBelow(block: number): number {
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       if (this.blockAt(middle) < block) low = middle + 1;
       else high = middle;

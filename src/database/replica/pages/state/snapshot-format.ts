@@ -127,7 +127,7 @@ async function* withOmitted(reader: ChunkReader, size: number): AsyncGenerator<U
   let next = 0;
   for (let first = 1; first < blocks; first += BLOCKS_AT_ONCE) {
     const chunk = buffer.subarray(0, size - first * BLOCK_BYTES);
-    for (let at = 0; at < chunk.length; ) {
+    for (let at = 0; at < chunk.length;) {
       const omittedAt = next < count ? (omissions.blockAt(next) - first) * BLOCK_BYTES : chunk.length;
       if (at === omittedAt) {
         makeUpLeaf(chunk.subarray(at, at + BLOCK_BYTES), omissions.sumAt(next));

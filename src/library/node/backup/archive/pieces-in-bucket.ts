@@ -16,7 +16,7 @@ export function piecesUnder(bucket: Bucket, folder: string, signal: AbortSignal 
       if (keys.length > 0) yield keys.map((key) => key.slice(folder.length));
   }
   async function* beginningsOfChains(): AsyncGenerator<string> {
-    for (let after = ""; ; ) {
+    for (let after = ""; ;) {
       const page = await pages(NAME_START, after).next();
       if (page.done === true) return;
       yield* page.value;
