@@ -165,7 +165,6 @@ if (args[0] === "leader-lease") process.exit(await benchLeaderLease(args.slice(1
 if (args[0] === "accounts") process.exit(await benchAccounts(args.slice(1)));
 if (args[0] === "auth") process.exit(await benchAuth(args.slice(1)));
 if (args[0] === "replace") process.exit(await benchReplace(args.slice(1)));
-// Imported only here, because not every Node.js has SQLite.
 if (args[0] === "sqlite") process.exit(await (await import("./sqlite/sqlite.js")).benchSqlite(args.slice(1)));
 if (args[0] === "volume") process.exit(await benchVolume(args.slice(1)));
 if (args[0] === "shards") process.exit(await benchShards(args.slice(1)));

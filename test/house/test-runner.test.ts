@@ -1,4 +1,4 @@
-// scripts/test.js in a small project of its own: one summary counts all tests, also those that need a newer Node.js.
+// scripts/test.js in a small project of its own: one summary counts all tests.
 import assert from "node:assert/strict";
 import { cpSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -26,20 +26,20 @@ function runTests(bodies: Record<string, string>, args: string[] = [], env = {})
   });
 }
 
-test("one summary has the quick tests of both versions of Node.js, with the reason for each failure", async () => {
+test("one summary has all quick tests, with the reason for each failure", async () => {
   const { status, stdout } = await runTests({
     plain: "",
     "plain.large": "",
-    "sqlite-good": 'await import("node:sqlite");',
-    "sqlite-bad": 'throw new Error("the reason");',
+    good: "",
+    bad: 'throw new Error("the reason");',
   });
   assert.equal(status, 1);
   assert.deepEqual(stdout.match(/\b(pass|fail) \d+/g), ["pass 2", "fail 1"]);
-  assert.match(stdout, /failing tests:.*sqlite-bad.*the reason/s);
+  assert.match(stdout, /failing tests:.*bad.*the reason/s);
 });
 
-test("a test process that dies on the newer Node.js fails the run", async () => {
-  const { status, stdout } = await runTests({ sqlite: 'process.kill(process.pid, "SIGKILL");' });
+test("a test process that dies fails the run", async () => {
+  const { status, stdout } = await runTests({ killed: 'process.kill(process.pid, "SIGKILL");' });
   assert.equal(status, 1);
   assert.match(stdout, /\bfail 1\b/);
 });

@@ -51,7 +51,6 @@ test("a backup has what was acknowledged, gives an SQLite file, and starts a new
   await old.close();
 
   const printed = await startSynod(["snapshot", "extract", backup, file]).succeeded();
-  // Node.js 22 also warns that its SQLite is experimental.
   assert.ok(printed.split("\n").includes(`Database saved at ${file}`), printed);
   const db = plainDatabase(file);
   const answers = [ITEMS, "PRAGMA integrity_check", "PRAGMA journal_mode"].map((sql) =>

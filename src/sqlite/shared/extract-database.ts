@@ -9,7 +9,7 @@ import { builtInDriverIfAny, checkDriver, type SqliteDriver } from "./native/dri
 
 const NO_DRIVER =
   "the extracted file does not tell Drizzle or Prisma which migrations have run: for that, extract it with Node.js " +
-  "22.16 or later, or pass better-sqlite3 to extractDatabase as driver";
+  "26 or later, or pass better-sqlite3 to extractDatabase as driver";
 
 export interface ExtractOptions {
   /** What better-sqlite3 exports. Default: `node:sqlite`. */

@@ -25,7 +25,7 @@ export function offlineDriver(): SqliteDriver {
   const driver = builtInDriverIfAny();
   if (driver !== undefined) return driver;
   throw new MachineMismatch(
-    `reading objects needs Node.js 22.16 or later, and this is ${process.version}: run synod with that`,
+    `reading objects needs Node.js 26 or later, and this is ${process.version}: run synod with that`,
   );
 }
 
@@ -81,7 +81,7 @@ export async function inspectFile(
   const { folder, kind } = stored;
   const driver = builtInDriverIfAny();
   if (driver === undefined)
-    return found.note(folder, null, "is not checked, because that needs Node.js 22.16 or later");
+    return found.note(folder, null, "is not checked, because that needs Node.js 26 or later");
   try {
     const { head, bytes } = await readLastCommit(stored, dataDir, driver, isDeep);
     found.state = { kind, slot: head?.slot ?? 0, bytes };

@@ -54,7 +54,7 @@ export function builtInDriver(caller = "sqliteMachine"): SqliteDriver {
   const driver = builtInDriverIfAny();
   if (driver !== undefined) return driver;
   throw new TypeError(
-    `${caller} needs the node:sqlite of Node.js 22.16 or later, and this is ${process.version}: ` +
+    `${caller} needs the node:sqlite of Node.js 26 or later, and this is ${process.version}: ` +
       `upgrade Node.js, or install better-sqlite3 and pass it: import driver from "better-sqlite3"; ${caller}({ driver, ... })`,
   );
 }
