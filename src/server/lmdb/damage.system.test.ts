@@ -23,6 +23,7 @@ await commit(2, 3000, []);
 const file = await open(directory + "/data.mdb", "r+");
 const { size } = await file.stat();
 await file.write(Buffer.alloc(size - 8192, Number(fill)), 0, size - 8192, 8192);
+await file.close();
 const failed = await commit(3001, 5500, [{ main: 5, sub: 0 }, { main: 6, sub: 0 }]).catch((error) => error);
 console.log(failed?.name);
 try {

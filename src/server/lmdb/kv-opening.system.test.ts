@@ -191,18 +191,19 @@ describe("a store that crashes the process that opens it", () => {
       assert.equal(mark.found, null);
       await mark.opening();
       assert.equal((await StoreMark.read(join(lab.dataDir, "store"))).found?.state, "opening");
+      await mark.closed();
     }));
 
   test("if the process died while opening an intact store, the store is checked and kept", () =>
     withLab(async (lab) => {
-      await (await StoreMark.read(join(lab.dataDir, "store"))).opening();
+      await dieWhileOpening(lab);
       await assertKept(lab);
     }));
 
   test("if the process died while opening a damaged store, another process detects the damage", () =>
     withLab(async (lab) => {
       // In a place that is not read when the store is opened.
-      await (await StoreMark.read(join(lab.dataDir, "store"))).opening();
+      await dieWhileOpening(lab);
       await flipIn(lab.file, "value of 12value");
       await assertReplaced(lab, /revision 14\.0 is damaged/);
     }));
@@ -218,7 +219,7 @@ describe("a store that crashes the process that opens it", () => {
       await machine.commit(RECORDS, new Uint8Array(0));
       await machine.settled();
       await machine.close();
-      await (await StoreMark.read(join(lab.dataDir, "store"))).opening();
+      await dieWhileOpening(lab);
       await assertKept(lab);
     }));
 
@@ -386,6 +387,15 @@ async function writeAt(path: string, position: number, bytes: Uint8Array): Promi
   const file = await open(path, "r+");
   await file.write(bytes, 0, bytes.length, position);
   await file.close();
+}
+
+/** Leaves the mark of a process that has died while it was opening the store. */
+async function dieWhileOpening(lab: Lab): Promise<void> {
+  const mark = await StoreMark.read(join(lab.dataDir, "store"));
+  await mark.opening();
+  const left = await readFile(lab.mark);
+  await mark.closed();
+  await writeFile(lab.mark, left);
 }
 
 async function asDirectory({ file }: Lab): Promise<void> {

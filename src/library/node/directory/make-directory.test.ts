@@ -109,7 +109,14 @@ test("so does a new directory behind a link", async () => {
 
 for (const [what, use] of [
   ["that was locked", async (path: string) => (await lockDirectory(path)).release()],
-  ["for a store", async (path: string) => (await StoreMark.read(path)).opening()],
+  [
+    "for a store",
+    async (path: string) => {
+      const mark = await StoreMark.read(path);
+      await mark.opening();
+      await mark.closed();
+    },
+  ],
   ["for a disk", async (path: string) => void (await NodeDisk.open(path))],
 ] as const) {
   test(`a new directory ${what} survives`, async () => {
