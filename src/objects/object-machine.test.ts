@@ -4,9 +4,10 @@ import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import { openFilesIn } from "../../test/support/open-files.js";
 import { scratchFolder } from "../../test/support/scratch-folder.js";
 import { stateBytes } from "../library/machine/json-state.js";
-import { driver, execute, faulty, NOW, plainDatabase } from "../sqlite/machines-for-tests.js";
+import { driver, execute, failingDriver, faulty, NOW, plainDatabase } from "../sqlite/machines-for-tests.js";
 import { Draft } from "./machine/draft.js";
 import { encodeOperation, MARK } from "./machine/formats/log.js";
 import { accept } from "./machine/run/messages.js";
@@ -225,4 +226,15 @@ test("objects batch outdated: a batch is skipped if the catalog has changed sinc
   assert.equal(execute(machine, outdated), false);
   assert.equal(execute(machine, batchFor(machine.objects.catalogRevision)), true);
   await machine.durable.close();
+});
+
+test("a start that fails while it rewrites an old file leaves no file open", async () => {
+  const dataDir = scratchFolder();
+  await (await opened(dataDir)).durable.close();
+  const old = plainDatabase(fileIn(dataDir));
+  old.exec("PRAGMA auto_vacuum = NONE; VACUUM");
+  old.close();
+  const failing = failingDriver((sql) => assert.doesNotMatch(sql, /VACUUM/, "the driver says no"));
+  await assert.rejects(opened(dataDir, failing), /the driver says no/);
+  assert.deepEqual(openFilesIn(dataDir), []);
 });

@@ -117,7 +117,12 @@ export function embeddedStorage<C, R, Q, A>(
       if (options.restore !== null)
         restored = await restoreIfNeeded(waitingDisk(disk, waitForDescriptors), options.restore);
       const findNested = options.storage === null ? () => nestedMember(resolve(dataDir)) : undefined;
-      ({ isWitness } = await prepare(disk, findNested));
+      try {
+        ({ isWitness } = await prepare(disk, findNested));
+      } catch (error) {
+        await restored?.durable?.close();
+        throw error;
+      }
     };
     try {
       const open = async () => restored ?? openMachine();

@@ -104,8 +104,13 @@ export class SavedObjects implements DurableState {
     );
     this.#openFiles = files;
     this.#tell = place.tell;
-    this.#use(opened);
-    if (!opened.database.canShrink) await this.#makeShrinkable(opened.database);
+    try {
+      this.#use(opened);
+      if (!opened.database.canShrink) await this.#makeShrinkable(opened.database);
+    } catch (error) {
+      await this.close();
+      throw error;
+    }
     this.#objects.reclaim = (isDiskFull) => this.#reclaim(isDiskFull);
   }
 

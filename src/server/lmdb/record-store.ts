@@ -336,7 +336,10 @@ export class LmdbRecordStore implements RecordStore {
   }
 
   async close(): Promise<void> {
-    await this.#file.close();
-    await this.#watch.closed();
+    try {
+      await this.#file.close();
+    } finally {
+      await this.#watch.closed();
+    }
   }
 }

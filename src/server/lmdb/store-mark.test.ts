@@ -5,12 +5,14 @@ import fs from "node:fs";
 import { open, readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { test } from "node:test";
+import { openFilesIn } from "../../../test/support/open-files.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { noSpace } from "../../base/no-space.js";
 import { StoreCorrupt } from "../kv/records/record-store.js";
 import { put } from "../kv/requests/requests-for-tests.js";
 import { openKv } from "./kv-opening.js";
 import { LmdbRecordStore } from "./record-store.js";
+import { StoreFile } from "./store-file.js";
 import { StoreMark } from "./store-mark.js";
 
 /** While `task` runs, `FileHandle.write` fails, but whole files and lmdb can be written. */
@@ -25,21 +27,6 @@ async function onFullDisk<T>(task: () => T | Promise<T>): Promise<T> {
   } finally {
     prototype.write = write;
   }
-}
-
-/** Returns the files below `directory` that this process has open. */
-function openIn(directory: string): string[] {
-  return fs
-    .readdirSync("/proc/self/fd")
-    .map((descriptor) => {
-      try {
-        return fs.readlinkSync(`/proc/self/fd/${descriptor}`);
-      } catch {
-        // The descriptor of this listing itself.
-        return "";
-      }
-    })
-    .filter((path) => path.startsWith(directory));
 }
 
 test("the byte that a scrub changes exists before the first scrub", async () => {
@@ -92,9 +79,21 @@ test("a start on a full disk fails with the right error, and leaves no file open
   const dataDir = scratchFolder();
   const start = () => openKv(dataDir, { isAlone: false, tell: assert.fail });
   await assert.rejects(onFullDisk(start), { code: "ENOSPC" });
-  assert.deepEqual(openIn(dataDir), []);
+  assert.deepEqual(openFilesIn(dataDir), []);
   const machine = await start();
-  assert.ok(openIn(dataDir).some((path) => path.endsWith("/scrub")));
+  assert.ok(openFilesIn(dataDir).some((path) => path.endsWith("/scrub")));
   await machine.close();
-  assert.deepEqual(openIn(dataDir), []);
+  assert.deepEqual(openFilesIn(dataDir), []);
+});
+
+test("a store that fails to close leaves no mark open", async (t) => {
+  const dataDir = scratchFolder();
+  const machine = await openKv(dataDir, { isAlone: false, tell: assert.fail });
+  const { close } = StoreFile.prototype;
+  t.mock.method(StoreFile.prototype, "close", async function (this: StoreFile) {
+    await close.call(this);
+    throw new Error("the disk says no");
+  });
+  await assert.rejects(machine.close(), /the disk says no/);
+  assert.deepEqual(openFilesIn(dataDir), []);
 });

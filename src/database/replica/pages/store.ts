@@ -66,14 +66,20 @@ export class PageStore implements DurableState {
     const stored = await recover(disk, this.sizes, ({ message }) =>
       place.tell(`${message}. The database has been set aside as ${DAMAGED_NAME} in that folder`),
     );
-    this.#states = [new PageState(stored, 1, this.sizes)];
-    this.#remains = await remainsBefore(this.state.saved.generation);
-    this.#salvageAdvice = salvageAdvice?.(place, DAMAGED_NAME);
-    const kept = this.held().slot === 0 ? keptPagesAmong(await disk.list()) : null;
-    // Only a save lets the log be compacted. Before that, unsaved pages are what a kill leaves, and nothing is lost.
-    const isLost = kept !== null && (kept === DAMAGED_NAME || (await isLogCompacted?.(place)) === true);
-    if (isLost && salvageAdvice !== undefined) this.alarms = [salvageAdvice(place, kept)];
-    for (const alarm of this.alarms) place.tell(alarm);
+    try {
+      this.#states = [new PageState(stored, 1, this.sizes)];
+      this.#remains = await remainsBefore(this.state.saved.generation);
+      this.#salvageAdvice = salvageAdvice?.(place, DAMAGED_NAME);
+      const kept = this.held().slot === 0 ? keptPagesAmong(await disk.list()) : null;
+      // Only a save lets the log be compacted. Until then, unsaved pages are what a kill leaves, and nothing is lost.
+      const isLost = kept !== null && (kept === DAMAGED_NAME || (await isLogCompacted?.(place)) === true);
+      if (isLost && salvageAdvice !== undefined) this.alarms = [salvageAdvice(place, kept)];
+      for (const alarm of this.alarms) place.tell(alarm);
+    } catch (error) {
+      this.#states = [];
+      await stored.saved.generation.close();
+      throw error;
+    }
   }
 
   get state(): PageState {

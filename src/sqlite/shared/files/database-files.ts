@@ -186,9 +186,8 @@ export class DatabaseFiles {
           this.#lackOfSpace = null;
         });
       } finally {
-        if (this.#file !== file) await file.close();
+        await (this.#file === file ? oldFile : file).close();
       }
-      await oldFile.close();
       await folder.tidy();
     } catch (error) {
       // The code ENOSPC is dropped: the replica would try again, but the old state is gone.
