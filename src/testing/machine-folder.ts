@@ -18,11 +18,14 @@ interface Life {
   watch(machine: SomeMachine, durable: DurableState): void;
 }
 
-/** A test may end without closing its cluster. */
-const unremoved = new Set<MachineFolder>();
+/**
+ * A test may end without closing its cluster. The machines are kept here, because Node.js ends the process if the
+ * garbage collector finds an open file.
+ */
+const unremoved = new Map<MachineFolder, SomeMachine | null>();
 
 function removeAll(): void {
-  for (const folder of unremoved) folder.remove();
+  for (const folder of unremoved.keys()) folder.remove();
 }
 
 export class MachineFolder {
@@ -36,7 +39,7 @@ export class MachineFolder {
 
   #made(): string {
     if (this.isMade) return this.#path;
-    if (unremoved.add(this).size === 1) process.on("exit", removeAll);
+    if (unremoved.set(this, null).size === 1) process.on("exit", removeAll);
     mkdirSync(this.#path, { mode: 0o700 });
     for (const [name, content] of this.#files) {
       if (content === null) mkdirSync(join(this.#path, name));
@@ -56,6 +59,7 @@ export class MachineFolder {
       const machine = await made;
       checkMachine(machine);
       await machine.durable?.openIn?.({ dataDir: this.#made(), mustSync: false, tell });
+      if (this.isMade) unremoved.set(this, machine);
       if (machine.durable !== undefined) life?.watch(machine, machine.durable);
       return machine;
     };

@@ -39,7 +39,34 @@ export const machineContract: readonly ContractCase[] = [
   { name: "results are not promises, and changing them does not change the state", run: givesResultsAway },
   { name: "bytes that are not a command have the same effect on every replica", run: refusesNoise },
   { name: "a durable machine reopens with the state and slot that it committed", run: holds },
-];
+].map(({ name, run }) => ({ name, run: closingOnFailure(run) }));
+
+/** Node.js ends the process if the garbage collector finds an open file, which would hide the other results. */
+function closingOnFailure(run: ContractCase["run"]): ContractCase["run"] {
+  return async <C, R, Q, A>(subject: ContractSubject<C, R, Q, A>) => {
+    const made = new Set<StateMachine<C, R, Q, A>>();
+    const noted = (machine: StateMachine<C, R, Q, A>) => {
+      made.add(machine);
+      return machine;
+    };
+    try {
+      await run<C, R, Q, A>({
+        make: async () => noted(await subject.make()),
+        ...(subject.reopen && {
+          reopen: async (machine) => {
+            made.delete(machine);
+            return noted(await subject.reopen!(machine));
+          },
+        }),
+        commands: subject.commands,
+        describe: (machine) => subject.describe(machine),
+      });
+    } catch (error) {
+      await Promise.allSettled([...made].map(async ({ durable }) => durable?.close()));
+      throw error;
+    }
+  };
+}
 
 const RULE =
   "apply may use only the state and the command, not the clock, random numbers, the time zone, the locale or other variables";

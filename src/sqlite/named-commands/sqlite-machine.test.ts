@@ -1,6 +1,7 @@
 // What commands and queries can do with the database, and what they cannot.
 import assert from "node:assert/strict";
 import { describe, test } from "node:test";
+import { openFilesIn } from "../../../test/support/open-files.js";
 import { scratchFolder } from "../../../test/support/scratch-folder.js";
 import { machineContract } from "../../library/machine/contract.js";
 import {
@@ -316,4 +317,12 @@ test("bad options and migrations are refused at once, with the way out", (t) => 
     () => sqliteMachine({ ...good, driver: undefined }),
     /upgrade Node.js, or install better-sqlite3/,
   );
+});
+
+test("a test of the contract that fails closes its machines", async () => {
+  const folder = scratchFolder();
+  const make = () => opened(anySql(), folder);
+  const commands = [{ unknown: 1 } as never];
+  await assert.rejects(machineContract[0]!.run({ make, commands, describe: async () => "" }));
+  assert.deepEqual(openFilesIn(folder), []);
 });
