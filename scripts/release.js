@@ -77,7 +77,7 @@ function nodeArchive() {
   mkdirSync(CACHE, { recursive: true });
   if (!existsSync(path)) pack(CACHE, `${NODE.name}@${NODE.version}`);
   if (`sha512-${hashOf(path, "sha512", "base64")}` !== NODE.integrity) {
-    fail(`${path} does not have the checksum in scripts/release.js; delete it to download it again`);
+    fail(`${path} does not have the checksum in scripts/archive-node.json; delete it to download it again`);
   }
   return path;
 }

@@ -120,7 +120,8 @@ export function embeddedStorage<C, R, Q, A>(
       try {
         ({ isWitness } = await prepare(disk, findNested));
       } catch (error) {
-        await restored?.durable?.close();
+        // After a full disk, the next attempt makes a new machine, unless the program has passed the machine itself.
+        if (typeof source === "function") await restored?.durable?.close();
         throw error;
       }
     };
