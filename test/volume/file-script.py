@@ -107,7 +107,12 @@ def rename():
 
 
 def copy_range():
-    return os.copy_file_range(descriptor(), descriptor(), 1 + position() % 50_000, position(), position())
+    # A Python that was built for an old C library has no os.copy_file_range.
+    source, target, length = descriptor(), descriptor(), ctypes.c_size_t(1 + position() % 50_000)
+    start, to = (ctypes.byref(ctypes.c_int64(position())) for _ in range(2))
+    copied = libc.copy_file_range(source, start, target, to, length, 0)
+    checked(min(copied, 0))
+    return copied
 
 
 def save_while_listing():
