@@ -3,7 +3,7 @@
 // installed (such as ffi-rs) is not a devDependency, and its import is left alone, as is that of a peer dependency.
 // The bundles keep the names of the packages' functions, and LICENSES.txt has their licences.
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join, relative, sep } from "node:path";
+import { basename, dirname, join, relative, sep } from "node:path";
 import { build } from "esbuild";
 import { embedEngine } from "./embed-engine.js";
 import { embedStatusPage } from "./embed-status-page.js";
@@ -88,7 +88,18 @@ async function bundleAll(specifiers, banner) {
     metafile: true,
     logLevel: "warning",
   });
+  dropUnusedHelpers(metafile.outputs);
   return Object.keys(metafile.inputs);
+}
+
+/** esbuild imports the chunk of its helpers into bundles that use none of them. A user's bundler would warn of that. */
+function dropUnusedHelpers(outputs) {
+  const helpers = Object.keys(outputs).filter((path) => Object.keys(outputs[path].inputs).length === 0);
+  const unused = new Set(helpers.map((path) => `import "./${basename(path)}";`));
+  for (const path of Object.keys(outputs)) {
+    const lines = readFileSync(path, "utf8").split("\n");
+    writeFileSync(path, lines.filter((line) => !unused.has(line)).join("\n"));
+  }
 }
 
 if (existsSync(source)) redirectImports();

@@ -75,8 +75,6 @@ const bundle = (modules) =>
     packages: "external",
     external: ["./src/packages/*"],
     plugins: [requiring, sharingBase(modules)],
-    // The bundles of packages import esbuild's helpers, even those that use none of them.
-    logOverride: { "ignored-bare-import": "silent" },
     logLevel: "warning",
     metafile: true,
     write: false,

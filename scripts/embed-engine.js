@@ -27,8 +27,6 @@ async function scriptOf(source, thread) {
     format: "iife",
     platform: "node",
     target: "node24",
-    // The bundles of packages import esbuild's helpers, even those that use none of them.
-    logOverride: { "ignored-bare-import": "silent" },
     logLevel: "warning",
     footer: { js: `//# sourceURL=synod-${thread}-thread.js` },
     minifyWhitespace: true,
