@@ -1,13 +1,16 @@
 // What careless deploys have left in a cluster of Synod 0.4.0, and what this release makes of it.
+
 import assert from "node:assert/strict";
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { DatabaseSync } from "node:sqlite";
 import { type TestContext, test } from "node:test";
 import { pathToFileURL } from "node:url";
 import { integer, sqliteTable } from "drizzle-orm/sqlite-core";
 import * as drizzle from "../../../src/drizzle/index.js";
 import * as library from "../../../src/index.js";
 import * as sqlite from "../../../src/sqlite/index.js";
+import { type DriverStatement, roundRowids } from "../../../src/sqlite/shared/native/driver.js";
 import { freePorts } from "../../support/free-port.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
@@ -42,6 +45,15 @@ const USERS = `CREATE TABLE users (id INTEGER PRIMARY KEY); CREATE TABLE notes (
 const REPLACE_USER = "DELETE FROM users; INSERT INTO users VALUES (1)";
 const MIGRATIONS = [USERS, REPLACE_USER, "DROP TABLE a", `${REPLACE_USER}; SELECT 2`, "DROP TABLE b"];
 
+/** 0.4.0 ran on versions whose `run` rounds a large rowid. On Node.js 26, such a rowid would stop it. */
+class DriverOfNode24 extends DatabaseSync {
+  override prepare(sql: string) {
+    const statement = super.prepare(sql);
+    roundRowids(statement as DriverStatement);
+    return statement;
+  }
+}
+
 test("the log of 0.4.0 gives the same rows, and new migrations wait for the end of the upgrade", async (t) => {
   const old = await earlier();
   const ids = [1, 2, 3];
@@ -49,6 +61,7 @@ test("the log of 0.4.0 gives the same rows, and new migrations wait for the end 
   const faults: string[] = [];
   const start = (id: number, { createReplica, sqliteMachine }: Synod, version: number) => {
     const machine = sqliteMachine({
+      ...(sqliteMachine === old.sqliteMachine && { driver: DriverOfNode24 }),
       migrations: MIGRATIONS.slice(0, version),
       commands: {
         exec: (db, sql: string) => db.exec(sql),

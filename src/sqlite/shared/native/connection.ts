@@ -2,7 +2,7 @@
 
 import { messageOf } from "../../../base/thrown.js";
 import type { StoredValue } from "../../../sql/queries/stored-value.js";
-import type { DriverConnection, DriverStatement, SqliteDriver } from "./driver.js";
+import { type DriverConnection, type DriverStatement, roundRowids, type SqliteDriver } from "./driver.js";
 import { ENTRY_BYTES, Recent } from "./recent.js";
 
 export const PAGE_BYTES = 4096;
@@ -93,6 +93,7 @@ export class Connection {
     const statement = this.#db.prepare(sql);
     if (statement.reader === false) return statement;
     if (bigints === true) (statement.setReadBigInts ?? statement.safeIntegers)!.call(statement, true);
+    else roundRowids(statement);
     if (arrays === true) (statement.setReturnArrays ?? statement.raw)!.call(statement, true);
     return statement;
   }
@@ -189,7 +190,7 @@ export class Connection {
 
   /** For a statement that is used once. */
   prepare(sql: string): DriverStatement {
-    return this.#db.prepare(sql);
+    return this.#prepareIn(sql, {});
   }
 
   rows<Row>(sql: string, ...parameters: unknown[]): Row[] {

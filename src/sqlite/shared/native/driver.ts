@@ -41,6 +41,25 @@ export interface DriverStatement {
   readonly reader?: boolean;
 }
 
+/**
+ * For a statement without bigints. On Node.js 26, `run` throws whenever the connection's last rowid is beyond 2^53,
+ * even for `RELEASE`, and after the statement has had its effect. This makes it round that rowid, as better-sqlite3
+ * and earlier versions do, so all replicas and old logs get the same result.
+ */
+export function roundRowids(statement: DriverStatement): void {
+  if (statement.setReadBigInts === undefined) return;
+  const { run } = statement;
+  statement.run = (...parameters) => {
+    statement.setReadBigInts!(true);
+    try {
+      const { changes, lastInsertRowid } = run.apply(statement, parameters);
+      return { changes: Number(changes), lastInsertRowid: Number(lastInsertRowid) };
+    } finally {
+      statement.setReadBigInts!(false);
+    }
+  };
+}
+
 export function builtInDriverIfAny(): SqliteDriver | undefined {
   const sqlite = process.getBuiltinModule?.("node:sqlite") as
     | { readonly DatabaseSync: SqliteDriver }
