@@ -127,6 +127,10 @@ export class Instance {
   }
 }
 
+export const ADDRESS_SPACE_ADVICE =
+  "Node.js takes about 10 GiB of address space for each thread that runs SQL: " +
+  "raise that limit (ulimit -v, LimitAS), or start node with --disable-wasm-trap-handler";
+
 function reserveMemory(): WasmMemory {
   try {
     return new wasm.Memory({ initial: INITIAL_BYTES / PAGE_BYTES, maximum: MOST_BYTES / PAGE_BYTES });
@@ -134,8 +138,7 @@ function reserveMemory(): WasmMemory {
     if (!(error instanceof RangeError)) throw error;
     throw sqliteError(
       Code.NOMEM,
-      `SQLite cannot reserve its memory (${error.message}). Node.js takes about 10 GiB of address space ` +
-        "for each thread that runs SQL: raise that limit (ulimit -v, LimitAS), or start node with --disable-wasm-trap-handler",
+      `SQLite cannot reserve its memory (${error.message}). ${ADDRESS_SPACE_ADVICE}`,
     );
   }
 }

@@ -1,5 +1,6 @@
 // One worker, as the replica sees it. It gets one request at a time. A statement normally ends itself when its time
 // is up or its client has gone; if it is stuck in one call of a function, the worker is terminated.
+
 import { assert } from "../../../base/assert.js";
 import type { Clock } from "../../../base/clock.js";
 import { isError, messageOf } from "../../../base/thrown.js";
@@ -7,6 +8,7 @@ import { memoryOf } from "../../../sql/queries/results.js";
 import { busy, SqlError } from "../../../sql/queries/sql-error.js";
 import type { Piece } from "../../blocks/changes/overlay.js";
 import { Code, sqliteError } from "../../engine/codes.js";
+import { ADDRESS_SPACE_ADVICE } from "../../engine/instance.js";
 import type { MemoryAccount, MemoryBudget } from "../../engine/memory-budget.js";
 import { errorOf, type Notice, type Ran, type Reply, type Request, type Run } from "../../tasks/messages.js";
 import { abandoned, Signals, type TaskClient, timedOut } from "../../tasks/signals.js";
@@ -219,9 +221,10 @@ export class Thread {
 
 /** It is not `SQLITE_BUSY`: a worker that cannot start, or cannot finish a draft, would fail again on a retry. */
 function failedOutsideStatement(cause: unknown): SqlError {
-  const lacksMemory = isError(cause) && "code" in cause && cause.code === "SQLITE_NOMEM";
-  return sqliteError(
-    lacksMemory ? Code.NOMEM : Code.INTERNAL,
-    `a worker thread of the database has failed, and nothing was written: ${messageOf(cause)}`,
-  );
+  const code = isError(cause) && "code" in cause ? cause.code : undefined;
+  const text = `a worker thread of the database has failed, and nothing was written: ${messageOf(cause)}`;
+  // Node.js 26 reports a lack of address space in the same way as a full heap.
+  if (code === "ERR_WORKER_OUT_OF_MEMORY")
+    return sqliteError(Code.NOMEM, `${text}. The address space may be too small. ${ADDRESS_SPACE_ADVICE}`);
+  return sqliteError(code === "SQLITE_NOMEM" ? Code.NOMEM : Code.INTERNAL, text);
 }
