@@ -160,7 +160,10 @@ for (const opener of ["openDatabase", "connectDatabase"])
     await addOrmPackages(project.folder);
     for (const name of ["keyv.js", "replicas.js"])
       project.write(name, readText(`test/orms/programs/${name}`));
-    project.write("database.js", 'export const [database] = (await import("./replicas.js")).databases;');
+    project.write(
+      "database.js",
+      'import { databases } from "./replicas.js"; export const [database] = databases;',
+    );
     project.write("guide.js", blocksOf(GUIDE, "js", "## Keyv")[0]!);
     await start(process.execPath, ["keyv.js"], {
       cwd: project.folder,
