@@ -22,7 +22,7 @@ test("a start that fails after a restore closes the machine", async () => {
     },
     dataDir,
     storage: null,
-    machine: () => anySql(),
+    machine: anySql(),
     restore: {
       path: "backup",
       slot: 1,

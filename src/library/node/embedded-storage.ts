@@ -120,8 +120,9 @@ export function embeddedStorage<C, R, Q, A>(
       try {
         ({ isWitness } = await prepare(disk, findNested));
       } catch (error) {
-        // After a full disk, the next attempt makes a new machine, unless the program has passed the machine itself.
-        if (typeof source === "function") await restored?.durable?.close();
+        // Another attempt follows a full disk, so a machine stays open if it can neither be made nor opened again.
+        if (typeof source === "function" || source.durable?.openIn !== undefined)
+          await restored?.durable?.close();
         throw error;
       }
     };
