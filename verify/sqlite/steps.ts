@@ -36,6 +36,8 @@ const ODD_VALUES: readonly SqlValue[] = [
     "2001-09-09T01:46:40.999Z",
   ],
 ];
+/** A command travels as JSON, which turns -0 into 0. From version 3.55 on, SQLite stores these two differently. */
+const COMMAND_VALUES = ODD_VALUES.map((value) => (Object.is(value, -0) ? 0 : value));
 const CONFLICTS = ["", "", "", "OR IGNORE", "OR FAIL"];
 const TIMES = ["date(v)", "datetime(v)", "unixepoch(v)", "strftime('%Y-%m', v)", "time(n, 'unixepoch')"];
 
@@ -44,18 +46,18 @@ export function drawSteps(dice: Dice, schema: Schema, depth = 0): Step[] {
     const catches = dice.chance(0.4);
     if (depth < 2 && dice.chance(0.15))
       return { catches, steps: drawSteps(dice, schema, depth + 1), throws: dice.chance(0.4) };
-    return { catches, ...drawStatement(dice, schema, dice.chance(0.85)) };
+    return { catches, ...drawStatement(dice, schema, dice.chance(0.85), COMMAND_VALUES) };
   });
 }
 
-export function drawStatement(dice: Dice, schema: Schema, writes: boolean): Statement {
+export function drawStatement(dice: Dice, schema: Schema, writes: boolean, odd = ODD_VALUES): Statement {
   const values: SqlValue[] = [];
   /** NUL stands for the value until the style of parameters is drawn. */
   const given = (value: SqlValue): string => `\0${values.push(value)}\0`;
   const id = (): string => given(BigInt(1 + dice.below(6)));
   const parent = (): string => (dice.chance(0.45) ? given(null) : id());
   const number = (): string => given(dice.chance(0.1) ? null : dice.below(30));
-  const any = (): string => given(dice.pick(ODD_VALUES));
+  const any = (): string => given(dice.pick(odd));
   const { name } = dice.pick(schema.tables);
   const row = (): string =>
     `(${dice.chance(0.2) ? given(null) : id()}, ${parent()}, ${parent()}, ${number()}, ${any()})`;
