@@ -10,7 +10,7 @@ import { integer, sqliteTable } from "drizzle-orm/sqlite-core";
 import * as drizzle from "../../../src/drizzle/index.js";
 import * as library from "../../../src/index.js";
 import * as sqlite from "../../../src/sqlite/index.js";
-import { type DriverStatement, roundRowids } from "../../../src/sqlite/shared/native/driver.js";
+import { type DriverStatement, withRoundedRowids } from "../../../src/sqlite/shared/native/driver.js";
 import { freePorts } from "../../support/free-port.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
@@ -49,8 +49,8 @@ const MIGRATIONS = [USERS, REPLACE_USER, "DROP TABLE a", `${REPLACE_USER}; SELEC
 class DriverOfNode24 extends DatabaseSync {
   override prepare(sql: string) {
     const statement = super.prepare(sql);
-    roundRowids(statement as DriverStatement);
-    return statement;
+    const { run } = withRoundedRowids(super.prepare(sql) as DriverStatement);
+    return Object.assign(statement, { run });
   }
 }
 

@@ -2,7 +2,12 @@
 
 import { messageOf } from "../../../base/thrown.js";
 import type { StoredValue } from "../../../sql/queries/stored-value.js";
-import { type DriverConnection, type DriverStatement, roundRowids, type SqliteDriver } from "./driver.js";
+import {
+  type DriverConnection,
+  type DriverStatement,
+  type SqliteDriver,
+  withRoundedRowids,
+} from "./driver.js";
 import { ENTRY_BYTES, Recent } from "./recent.js";
 
 export const PAGE_BYTES = 4096;
@@ -93,9 +98,8 @@ export class Connection {
     const statement = this.#db.prepare(sql);
     if (statement.reader === false) return statement;
     if (bigints === true) (statement.setReadBigInts ?? statement.safeIntegers)!.call(statement, true);
-    else roundRowids(statement);
     if (arrays === true) (statement.setReturnArrays ?? statement.raw)!.call(statement, true);
-    return statement;
+    return bigints === true ? statement : withRoundedRowids(statement);
   }
 
   /** Sets up the database of a state machine. `mayShrink` lets a new one use `incremental_vacuum`. */

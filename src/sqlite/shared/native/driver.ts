@@ -46,17 +46,23 @@ export interface DriverStatement {
  * even for `RELEASE`, and after the statement has had its effect. This makes it round that rowid, as better-sqlite3
  * and earlier versions do, so all replicas and old logs get the same result.
  */
-export function roundRowids(statement: DriverStatement): void {
-  if (statement.setReadBigInts === undefined) return;
-  const { run } = statement;
-  statement.run = (...parameters) => {
-    statement.setReadBigInts!(true);
-    try {
-      const { changes, lastInsertRowid } = run.apply(statement, parameters);
-      return { changes: Number(changes), lastInsertRowid: Number(lastInsertRowid) };
-    } finally {
-      statement.setReadBigInts!(false);
-    }
+export function withRoundedRowids(statement: DriverStatement): DriverStatement {
+  if (statement.setReadBigInts === undefined) return statement;
+  return {
+    run(...parameters) {
+      statement.setReadBigInts!(true);
+      try {
+        const { changes, lastInsertRowid } = statement.run(...parameters);
+        return { changes: Number(changes), lastInsertRowid: Number(lastInsertRowid) };
+      } finally {
+        statement.setReadBigInts!(false);
+      }
+    },
+    get: (...parameters) => statement.get(...parameters),
+    all: (...parameters) => statement.all(...parameters),
+    iterate: (...parameters) => statement.iterate(...parameters),
+    columns: () => statement.columns(),
+    close: () => statement.close?.(),
   };
 }
 
