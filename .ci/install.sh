@@ -54,7 +54,7 @@ unless_found_conda() {
   PATH=$PATH:$scratch/$1/bin
 }
 
-# To compile better-sqlite3 and sqlite3.
+# To compile addons that have no binary for this machine, such as sqlite3.
 need_addons() {
   unless_found g++ g++
   unless_found make make
