@@ -1,15 +1,14 @@
 // Takes a backup during the faults, and checks what a restore with any number of shards gets from it.
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { setImmediate } from "node:timers/promises";
 import { isBusy } from "../../../src/library/replica/calls/errors.js";
 import type { NodeSnapshot, SnapshotOptions } from "../../../src/objects/index.js";
-import type { PassingTime } from "../../../src/testing/passing-time.js";
 import { demand } from "../../server/checks/answers.js";
 import { FAULTS_MS } from "../faults.js";
 import type { Running } from "../node-machine.js";
 import type { Clients } from "../releases.js";
 import { BackupCheck } from "./backup-check.js";
+import { FileWork } from "./file-work.js";
 import type { Saved } from "./heritage.js";
 import type { ShardCluster } from "./shard-cluster.js";
 import { split, withPart } from "./split-backup.js";
@@ -102,21 +101,10 @@ export async function save(
     }
   };
   machine.tell("* begins a backup");
+  using files = new FileWork(time);
   void write();
-  await time.until(() => !waitsForFiles(time) && (attempt !== undefined || !process.life.isAlive), BACKUP_MS);
+  await time.until(() => files.isIdle && (attempt !== undefined || !process.life.isAlive), BACKUP_MS);
   return attempt ?? { kind: "lost" };
-}
-
-/** A backup uses real files. Time stands still meanwhile, so that a seed always gives the same run. */
-function waitsForFiles(time: PassingTime): boolean {
-  const isPending = (): boolean =>
-    process.getActiveResourcesInfo().some((name) => /^(FS|Close)Req/.test(name));
-  const finish = async (): Promise<void> => {
-    while (isPending()) await setImmediate();
-  };
-  if (!isPending()) return false;
-  time.standStill(finish());
-  return true;
 }
 
 /** Splits the file that `save` has written, and checks each part. */
