@@ -112,7 +112,7 @@ export const SERVER_MUTANTS: readonly Mutant[] = [
     file: "src/server/member/member.ts",
     find: "await this.#listener?.close();",
     replace: "void this.#listener?.close();",
-    caughtBy: { search: "server", check: "progress" },
+    caughtBy: { search: "server", check: "finishesCalls" },
   },
   {
     name: "M85 listed",
