@@ -6,6 +6,7 @@
 // servers must move the command at most once, and a server that returns must find the writes that only the third
 // machine has.
 import assert from "node:assert/strict";
+import type { LogPosition } from "../../src/paxos/terms/health.js";
 import { FORGET_MS } from "../../src/volume/files/batch-limit.js";
 import type { FlawedMachines, Supervised } from "./flawed-machines.js";
 import { type TwoServers, withNeverOwner } from "./never-own-trials.js";
@@ -82,7 +83,8 @@ export class ThinLinkTrials {
 
     thinCopy: async () => {
       const { world, dice, reach } = this.#run.stage;
-      const { owner, third } = await this.#setUp(SMALL_BATCH_BYTES);
+      const servers = await this.#setUp(SMALL_BATCH_BYTES);
+      const { owner, third } = servers;
       const bytesPerMs = dice.pick(COPY_BYTES_PER_MS);
       const isAbsent = dice.decide("missesUpload", 0.5);
       this.#thin(third, bytesPerMs);
@@ -90,6 +92,7 @@ export class ThinLinkTrials {
       const installedBefore = isAbsent ? 0 : this.#installedBy(third);
       await this.#upload(isAbsent ? UPLOAD_BYTES : UPLOAD_BYTES / 2);
       if (isAbsent) world.start(third);
+      if (isAbsent && dice.decide("movesDuringCopy", 0.6)) await this.#moveDuringCopy(servers);
       const pauseMs = UPLOAD_WRITE_BYTES / (dice.pick(STEADY_SHARES) * bytesPerMs);
       this.#run.commands.upload = { leftBytes: Number.POSITIVE_INFINITY, pauseMs };
       const hasCaughtUp = (): boolean => {
@@ -174,6 +177,30 @@ export class ThinLinkTrials {
   async #setUp(batchBytes: number): Promise<TwoServers> {
     await this.#machines.restartForThinLinks(batchBytes);
     return withNeverOwner(this.#run, this.#machines);
+  }
+
+  /**
+   * The owner sends the snapshot, and so keeps the log after it in any case. Here an upload gives the other server a
+   * reason to compact, and then that one gets to own and lead, so the third machine has to ask it for the log.
+   */
+  async #moveDuringCopy({ owner, server, third }: TwoServers): Promise<void> {
+    const { stage, switchOver } = this.#run;
+    const { world } = stage;
+    const { replica } = world.life(third);
+    const { health, learner } = world.machine(server).core!.state;
+    const knownCopy = (): LogPosition | undefined =>
+      health.survey?.positions?.find(({ id, isCopying }) => id === replica.options.id && isCopying);
+    const missedUpTo = world.life(owner).replica.appliedUpTo;
+    await stage.until(
+      () => knownCopy() !== undefined || replica.appliedUpTo >= missedUpTo,
+      COPY_MS,
+      "catchesUp: the third machine gets neither a snapshot nor the log",
+    );
+    // Logs are so short here that a single commit may end in a compaction before the heartbeats tell of the copy.
+    const copy = knownCopy();
+    if (copy === undefined || copy.neededAfter < learner.compactedUpTo) return;
+    await this.#upload(UPLOAD_BYTES / 4);
+    assert.ok(await switchOver(owner, server), "switchesOver: a copy on a thin link prevents a switchover");
   }
 
   #checkTerm(): void {
