@@ -1,6 +1,7 @@
 // A machine that runs the member that we ship, one process after the other. Its disk and store outlive the process, and
 // its address can change between starts.
 
+import { SINCE } from "../../src/base/protocol-versions.js";
 import { StateCorrupt } from "../../src/library/machine/machine.js";
 import { Unavailable } from "../../src/library/replica/calls/errors.js";
 import { MemberRemoved } from "../../src/library/replica/members/member-error.js";
@@ -56,6 +57,8 @@ export class Machine {
   commandMs: number;
   /** Null while it is down. */
   process: Process | null = null;
+  /** Somebody has begun to lead the new cluster without having met this member. */
+  #wasMissedAtFounding = false;
 
   constructor(site: MachineContext, name: string, address: string, version: number) {
     this.#site = site;
@@ -252,7 +255,11 @@ export class Machine {
 
   #logger(): Logger {
     return {
-      info: (_, text) => this.tell(text),
+      info: (_, text) => {
+        this.tell(text);
+        // A member logs each new leader. A listener for that event would add tasks, and so change the run.
+        this.#noteMissed();
+      },
       warn: (_, text) => this.tell(`warns: ${text}`),
       error: ({ error }: { error?: Error }, text) => {
         // A damaged store is logged as an error, and repaired. So is being ousted.
@@ -275,13 +282,27 @@ export class Machine {
     else process.life.after(50, () => this.#exit(process, leftMs - 50));
   }
 
-  /** It has an old release, and the cluster had raised its version before this one got a vote. */
-  get #cameTooLate(): boolean {
+  #noteMissed(): void {
+    const replica = this.member?.replica;
+    if (!replica?.leadingBallot || replica.roster?.version !== SINCE.rosters) return;
+    const { met } = this.process!;
+    const missed = replica.members().filter(({ id }) => id !== replica.options.id && !met.has(id));
+    for (const machine of this.#site.machines)
+      if (missed.some(({ name }) => name === machine.name)) machine.#wasMissedAtFounding = true;
+  }
+
+  /**
+   * It has an old release, and the cluster had raised its version before this one got a vote. A first member votes from
+   * the start, but the very first raise does not wait for one that the leader has never met (V8).
+   */
+  #cameTooLate({ member }: Process): boolean {
+    const hasSeenRaise = (member?.replica.roster?.version ?? 0) > SINCE.rosters;
+    const mayBeSkipped = this.#wasMissedAtFounding && !hasSeenRaise;
     return this.#site.machines.some(({ member }) => {
       const replica = member?.replica;
       if (!replica?.isOpen) return false;
       const votes = replica.members().some(({ name, isVoter }) => name === this.name && isVoter);
-      return !votes && (replica.roster?.version ?? 0) > this.version;
+      return (!votes || mayBeSkipped) && (replica.roster?.version ?? 0) > this.version;
     });
   }
 
@@ -291,7 +312,7 @@ export class Machine {
     this.stop(false);
     const cause = (error.cause ?? error) as Error;
     if (cause instanceof MemberRemoved) this.#site.onRemoved(this);
-    else if (cause instanceof DataDirectoryError && this.#cameTooLate)
+    else if (cause instanceof DataDirectoryError && this.#cameTooLate(process))
       this.version = this.#site.settings.versions[1];
     // Nobody has told it its place in time. It is started again like any other machine.
     else if (!(this.joins && error instanceof Unavailable))

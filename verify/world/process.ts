@@ -115,6 +115,8 @@ export class Process {
   network: SimNetwork | null = null;
   /** What its replica has given the network; null until it has a place. */
   handlers: NetworkHandlers | null = null;
+  /** The replicas that have told it their release in a handshake. */
+  readonly met = new Set<number>();
   /** Where it tries to reach the others. */
   peers: ReadonlyMap<number, string> = new Map();
   /** Whether it would go on with the handshake of `peer`, which calls from `address` or has been called. */
@@ -313,6 +315,11 @@ export class Process {
         if (!this.life.isAlive) return;
         this.identity = identity;
         this.handlers = handlers;
+        const { refusal } = handlers;
+        handlers.refusal = (peer) => {
+          this.met.add(peer.replica);
+          return refusal.call(handlers, peer);
+        };
         this.recognizes = (peer, address) =>
           handlers.recognizes?.({ ...peer, ...(address && { caller: { address, seeks: 0 } }) }) ?? true;
         this.port = { onInquiry: (inquiry) => handlers.onInquiry(inquiry), onCaller: () => {} };
