@@ -226,6 +226,33 @@ test("an alarm is listed by others until it ends or its member falls silent, and
   assert.deepEqual([await listedBy("a"), await listedBy("b")], [[], full]);
 });
 
+test("the status of every member names a voter whose disk hangs, until the disk works again", async (t) => {
+  const { cluster, replica } = await run(t, { size: 3 });
+  const alarmsOfAll = () =>
+    Promise.all(
+      ["a", "b", "c"].map(async (name) => {
+        const codecs = [StatusRequest, StatusResponse] as const;
+        const status = await call(
+          cluster.member(name).client,
+          "/etcdserverpb.Maintenance/Status",
+          codecs,
+          {},
+        );
+        assert.deepEqual(status.errors, []);
+        return status.alarms;
+      }),
+    );
+  await cluster.lead("a");
+  cluster.member("b").machine.setDiskAilment("hangs");
+  await replica.propose(putCommand("k", "v"));
+  await cluster.time.skip(4000);
+  const named = ["the cluster cannot count on member b: its disk hangs or is too slow"];
+  assert.deepEqual(await alarmsOfAll(), [named, named, named]);
+  cluster.member("b").machine.setDiskAilment(null);
+  await cluster.time.skip(20_000);
+  assert.deepEqual(await alarmsOfAll(), [[], [], []]);
+});
+
 test("a member that cannot show its state still reports its size, and with a full disk no room to grow", async (t) => {
   const running = await run(t);
   const sizes = async () => {

@@ -1,6 +1,7 @@
 // etcd's alarms for this member. Those that follow a fault of the member or the quota end with their cause; only
 // those that a client has raised need to be disarmed.
 
+import { AILMENT_TEXTS } from "../../../library/for-products/errors.js";
 import type { ReplicaStatus } from "../../../library/for-products/replicas.js";
 import type { ScheduledBackups } from "../../../library/for-products/storage.js";
 import { type AlarmMember, AlarmType } from "../../../transport/proto/gen/rpc.js";
@@ -17,6 +18,18 @@ export function alarmTexts(replica: KvReplica, backups: BackupStatus | undefined
   const { alarms, waitsToVote } = replica.status();
   const own = [...alarms, ...(waitsToVote ? [WAITS_TO_VOTE] : []), ...(backups?.alarms() ?? [])];
   return [...own, ...quotaAlarms(limitsOf(replica))];
+}
+
+/** Names the voters that are connected but do not count as a spare (E9). Missing members have an alarm of their own. */
+export function ailingTexts(replica: KvReplica): string[] {
+  const { ailingVoters = [] } = replica.status();
+  const members = replica.members();
+  return ailingVoters
+    .filter(({ ailment }) => ailment !== "unreachable")
+    .map(({ id, ailment }) => {
+      const name = members.find((member) => member.id === id)?.name || id;
+      return `the cluster cannot count on member ${name}: ${AILMENT_TEXTS[ailment]}`;
+    });
 }
 
 /** Those that follow a fault of the member. */

@@ -23,7 +23,14 @@ import {
   StatusResponse,
 } from "../../../transport/proto/gen/rpc.js";
 import { backupBytes, backupPieces } from "../../kv/persistence/backup-format.js";
-import { activeAlarms, alarmName, alarmTexts, type BackupStatus, distinctAlarms } from "../calls/alarms.js";
+import {
+  activeAlarms,
+  ailingTexts,
+  alarmName,
+  alarmTexts,
+  type BackupStatus,
+  distinctAlarms,
+} from "../calls/alarms.js";
 import { badTransferee, notLeader } from "../calls/errors.js";
 import type { Headers } from "../calls/header.js";
 import { type KvReplica, limitsOf } from "../calls/kv-replica.js";
@@ -47,7 +54,7 @@ export function maintenanceMethods(
     const known = replica.status();
     const { id, leader, round, chosenUpTo, appliedUpTo } = known;
     const limits = limitsOf(replica);
-    const alarms = alarmTexts(replica, backups);
+    const alarms = [...alarmTexts(replica, backups), ...ailingTexts(replica)];
     const own = [...(limits.isFull ? [AlarmType.NOSPACE] : []), ...activeAlarms(known)].map((alarm) => ({
       memberID: headers.memberId(id),
       alarm,
