@@ -63,8 +63,10 @@ export async function outlastAilment<Member>(
     cluster.knowsHealth && (await isFailurePromised(cluster)) ? cluster.pick(cluster.members) : null;
   if (victim !== null) {
     const restart = cluster.kill(victim);
-    const sound = cluster.servers.filter((member) => member !== victim && !sick.includes(member));
-    const callers = sound.map((member) => () => cluster.use(member));
+    const left = cluster.servers.filter((member) => member !== victim);
+    const sound = left.filter((member) => !sick.includes(member));
+    // Beside a witness, the sick member may be the only server that is left. Then the promise was about that member.
+    const callers = (sound.length > 0 ? sound : left).map((member) => () => cluster.use(member));
     await checkServes(cluster, "statusKeepsPromise", `${fault} and the promised failure has come`, callers);
     restart();
   }
