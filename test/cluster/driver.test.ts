@@ -272,6 +272,24 @@ test("a transfer to a replica that hangs fails, although another one takes over"
   await c.closeAll();
 });
 
+test("a transfer that is still waiting ends when its replica has closed", async () => {
+  const c = cluster();
+  await c.startAll();
+  const first = await c.leader();
+  const others = c.ids.filter((id) => id !== first);
+  for (const id of others) c.network.wire(first, id).loss = c.network.wire(id, first).loss = 1;
+  const outcome = c
+    .replica(first)
+    .transferLeadership(others[0])
+    .catch((error) => ({ code: error.code, at: c.clock.now() }));
+  await c.clock.settle(c.replica(first).close());
+  const closedAt = c.clock.now();
+  const { code, at } = (await c.clock.settle(outcome))!;
+  assert.equal(code, "CLOSED");
+  assert.ok(at <= closedAt, `it has ended ${at - closedAt} ms after the replica`);
+  for (const id of others) await c.clock.settle(c.replica(id).close());
+});
+
 test("a replica that shuts down but could not hand over never leads again in the rest of its life", async () => {
   const restless: number[] = [];
   for (let seed = 1; seed <= 20; seed += 1) {

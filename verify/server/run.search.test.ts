@@ -14,6 +14,7 @@ test("a seed passes, and gives the same run after another one has run", async ()
 
 for (const [seed, what] of [
   [96, "a first member of the old release may stop if the first leader has never met it"],
+  [600233, "a member that stops during a leadership transfer leaves no timer behind"],
   [570652, "a first member that starts after authentication was turned on gives a stranger no watch"],
   [571420, "a member that has stopped in order gets its vote back from a leader of an earlier version"],
 ] as const)

@@ -1,6 +1,7 @@
 // The third phase of a replica: it takes part in the protocol. `command-path.ts` shows what happens to a command. This
 // file connects the parts around it, and passes on what the core reports.
 
+import { type CancelSignal, newCancelController } from "../../../base/cancel.js";
 import { type Genesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { firstRoster, type Roster, versionInForce } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -86,6 +87,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   /** The slot of the last request for chosen values that the executor had no room for; 0: none. */
   #heldBack = 0;
   #isLeaving = false;
+  readonly #stopping = newCancelController();
   /** What the core was told last. */
   #lease: LeaseTerms | undefined;
 
@@ -700,6 +702,11 @@ export class Running<C, R, Q, A> implements Phase<C> {
     return this.#joined.peers.canLead;
   }
 
+  /** Aborted when this replica has left the protocol. One that is closing still takes part while it hands over. */
+  get stopped(): CancelSignal {
+    return this.#stopping.signal;
+  }
+
   /** Why this replica rejects all requests; null if it does not. */
   get fenceReason(): string | null {
     const reason = this.#fence;
@@ -932,6 +939,7 @@ export class Running<C, R, Q, A> implements Phase<C> {
   }
 
   stop(): void {
+    this.#stopping.abort();
     this.time.stop();
     this.upgrade.stop();
     this.preferred.stop();

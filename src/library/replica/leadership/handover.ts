@@ -1,5 +1,6 @@
 // Hands the leadership to another replica: on request, and before an orderly stop.
 
+import type { CancelSignal } from "../../../base/cancel.js";
 import { sleep } from "../../../base/wait.js";
 import type { Roster } from "../../../paxos/cluster/roster.js";
 import type { Ballot, ReplicaId } from "../../../paxos/terms/ballot.js";
@@ -17,6 +18,7 @@ export interface Leadership {
   readonly ballot: Ballot;
   readonly isLeading: boolean;
   readonly canBeReplaced: boolean;
+  readonly stopped: CancelSignal;
   readonly roster: Roster;
   readonly voters: readonly ReplicaId[];
   mayRefuse(to: ReplicaId): boolean;
@@ -32,7 +34,6 @@ type HandingReplica = LocalReplica & {
     readonly heartbeatMs: number;
     readonly wording?: Wording | undefined;
   };
-  readonly failure: Error | null;
   checkOpen(): void;
 };
 
@@ -87,6 +88,7 @@ export async function transferLeadership(
   replica.checkOpen();
   if (!leadership.isLeading) throw refusal(say`${replicaOf(id)} has lost the leadership meanwhile`);
   if (!(await isTakenOver(replica, leadership, requestTimeoutMs, () => leadership.transfer(to)))) {
+    if (leadership.stopped.aborted) replica.checkOpen();
     if (leadership.isLeading && leadership.canBeReplaced)
       throw refusal(say`${successor} did not take over, and ${replicaOf(id)} leads as before`);
     throw refusal(say`no other ${REPLICA} has taken the leadership over: is a majority running?`);
@@ -109,7 +111,7 @@ export async function leave(
   else leadership?.leave();
 }
 
-/** Whether another replica leads within `ms` of `handOver`. Gives up early if the others cannot elect one. */
+/** Whether another replica leads within `ms` of `handOver`. Gives up if this one stops, or none can be elected. */
 async function isTakenOver(
   replica: HandingReplica,
   leadership: Leadership,
@@ -118,8 +120,8 @@ async function isTakenOver(
 ): Promise<boolean> {
   const { id, clock } = replica.options;
   const isTaken = () => leadership.leader !== 0 && leadership.leader !== id;
-  const isOver = () => isTaken() || replica.failure !== null || !leadership.canBeReplaced;
-  const end = replica.waiters.until(isOver, { at: clock.now() + ms });
+  const isOver = () => isTaken() || !leadership.canBeReplaced;
+  const end = replica.waiters.until(isOver, { at: clock.now() + ms, signal: leadership.stopped });
   handOver();
   await end;
   return isTaken();
