@@ -16,23 +16,34 @@ export type Reply = readonly [
   buffer?: ArrayBuffer,
 ];
 
-/**
- * A request is usually a message. Messages would add a tenth to the time of a lone commit, so a short write that is the
- * only request is passed in this memory instead, and its reply is just the number of bytes written.
- */
-export interface SharedMemory {
-  /** One number, on which the thread sleeps: how many requests of either kind have been made. */
-  readonly requests: Int32Array;
-  /** The descriptor, position and length of the short write. The length is 0 if there is none. */
+/** A power of two, so that the places still follow each other when the count of requests overflows. */
+export const PLACES = 16;
+
+/** Room for one short write. */
+export interface WritePlace {
+  /** The descriptor, position and length of the write. The length is 0 if there is none. */
   readonly write: Float64Array;
   readonly bytes: Uint8Array;
+}
+
+/**
+ * Messages would add a tenth to the time of a lone commit, and more to the CPU time of many shards. So a short write is
+ * passed in this memory if its place is free, and its reply is just the number of bytes written.
+ */
+export interface SharedMemory {
+  /** One number, on which the thread sleeps: how many requests have been made, here or as messages. */
+  readonly requests: Int32Array;
+  /** Requests take these in turn. One that is a message leaves its place alone. */
+  readonly places: readonly WritePlace[];
 }
 
 export function shareMemory(maxBytes: number): SharedMemory {
   return {
     requests: new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT)),
-    write: new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT)),
-    bytes: new Uint8Array(new SharedArrayBuffer(maxBytes)),
+    places: Array.from({ length: PLACES }, () => ({
+      write: new Float64Array(new SharedArrayBuffer(3 * Float64Array.BYTES_PER_ELEMENT)),
+      bytes: new Uint8Array(new SharedArrayBuffer(maxBytes)),
+    })),
   };
 }
 
@@ -43,7 +54,7 @@ export function shareMemory(maxBytes: number): SharedMemory {
 export const PROGRAM = `
 const fs = require("node:fs");
 const { parentPort, receiveMessageOnPort, workerData } = require("node:worker_threads");
-const { port, requests, write, bytes } = workerData;
+const { port, requests, places } = workerData;
 const calls = {
   open: (path, flags) => fs.openSync(path, flags, ${FILE_MODE}),
   size: (descriptor) => fs.fstatSync(descriptor).size,
@@ -54,7 +65,8 @@ const calls = {
   close: (descriptor) => fs.closeSync(descriptor),
 };
 const describe = ({ message, code, errno, syscall, path }) => ({ message, code, errno, syscall, path });
-function answerShortWrite(length) {
+function answerShortWrite({ write, bytes }) {
+  const length = write[2];
   write[2] = 0;
   let reply;
   try {
@@ -76,7 +88,8 @@ function answerMessage([name, file, argument, buffer, length]) {
 parentPort.postMessage("ready");
 for (let answered = 0; ; answered = (answered + 1) | 0) {
   while (Atomics.load(requests, 0) === answered) Atomics.wait(requests, 0, answered);
-  if (write[2] > 0) answerShortWrite(write[2]);
+  const place = places[answered & ${PLACES - 1}];
+  if (place.write[2] > 0) answerShortWrite(place);
   else answerMessage(receiveMessageOnPort(port).message);
 }
 `;

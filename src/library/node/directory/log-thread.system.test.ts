@@ -11,6 +11,7 @@ import { WitnessMachine } from "../../replica/state/witness-machine.js";
 import { settled } from "../../wal/promise-file.js";
 import { type FileCalls, POOL_CALLS, settle } from "./file-calls.js";
 import { LogThread } from "./log-thread.js";
+import { PLACES } from "./log-thread-program.js";
 import { NodeDisk } from "./node-disk.js";
 import { openStorage } from "./storage.js";
 
@@ -73,6 +74,34 @@ test("calls that are made at once happen in their order, and each gets its own r
   assert.equal(await write(""), 0);
   await settle((done) => thread.close(descriptor, done));
   assert.equal(readFileSync(path, "utf8"), "dcba");
+});
+
+test("no write takes another's bytes, with fewer or more calls in flight than there are shared places", async (t) => {
+  const thread = await LogThread.join(DEVICE);
+  t.after(() => thread.leave());
+  for (const writers of [2, PLACES - 1, PLACES, PLACES + 1, 3 * PLACES]) {
+    const path = join(scratchFolder(), "file");
+    const descriptor = await settle<number>((done) => thread.open(path, "w", done));
+    // Every seventh is too long for a place, and so travels as a message between the others.
+    const pieces = Array.from({ length: 20 * PLACES }, (_, i) =>
+      Buffer.alloc(i % 7 === 0 ? 40_000 : 1 + i, i),
+    );
+    const left = pieces.values();
+    let end = 0;
+    const keepWriting = async (): Promise<void> => {
+      for (const piece of left) {
+        const position = end;
+        end += piece.length;
+        assert.equal(
+          await settle<number>((done) => thread.write(descriptor, piece, position, done)),
+          piece.length,
+        );
+      }
+    };
+    await Promise.all(Array.from({ length: writers }, keepWriting));
+    await settle((done) => thread.close(descriptor, done));
+    assert.ok(readFileSync(path).equals(Buffer.concat(pieces)), `with ${writers} writers`);
+  }
 });
 
 test("replicas share it, and it ends after the last of them and the last open file", async () => {

@@ -6,7 +6,14 @@ import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import { messageOf } from "../../../base/thrown.js";
 import type { Done, FileCalls } from "./file-calls.js";
 import { checkDescriptorsForThread } from "./free-descriptors.js";
-import { PROGRAM, type Reply, type Request, type SharedMemory, shareMemory } from "./log-thread-program.js";
+import {
+  PLACES,
+  PROGRAM,
+  type Reply,
+  type Request,
+  type SharedMemory,
+  shareMemory,
+} from "./log-thread-program.js";
 
 type Answered = (error: Error | null, value: number, buffer?: ArrayBuffer) => void;
 
@@ -133,13 +140,15 @@ export class LogThread implements FileCalls {
   }
 
   write(descriptor: number, bytes: Uint8Array, position: number, done: Done<number>): void {
-    const isIdle = this.#calls.length === 0 && this.#ended === null;
-    if (isIdle && bytes.length > 0 && bytes.length <= this.#shared.bytes.length) {
-      const { write } = this.#shared;
-      write[0] = descriptor;
-      write[1] = position;
-      write[2] = bytes.length;
-      this.#shared.bytes.set(bytes);
+    // Replies come in order, so the last request that had this place has been answered.
+    const isPlaceFree = this.#calls.length < PLACES && this.#ended === null;
+    if (isPlaceFree && bytes.length > 0 && bytes.length <= SPARE_BYTES) {
+      const { requests, places } = this.#shared;
+      const place = places[requests[0]! & (PLACES - 1)]!;
+      place.write[0] = descriptor;
+      place.write[1] = position;
+      place.write[2] = bytes.length;
+      place.bytes.set(bytes);
       this.#wake(done);
       return;
     }
