@@ -253,6 +253,18 @@ test("the status of every member names a voter whose disk hangs, until the disk 
   assert.deepEqual(await alarmsOfAll(), [[], [], []]);
 });
 
+test("the status names a voter that is down, although the others could survive another failure", async (t) => {
+  const { cluster, client } = await run(t, { size: 5 });
+  await cluster.lead("a");
+  await cluster.kill(cluster.member("d").machine);
+  await cluster.time.skip(2000);
+  const status = await call(client, "/etcdserverpb.Maintenance/Status", [StatusRequest, StatusResponse], {});
+  assert.equal(status.toleratedFailures, 1);
+  assert.deepEqual(status.alarms, [
+    "the cluster cannot count on member d: the leader has no connection to it",
+  ]);
+});
+
 test("a member that cannot show its state still reports its size, and with a full disk no room to grow", async (t) => {
   const running = await run(t);
   const sizes = async () => {

@@ -20,16 +20,14 @@ export function alarmTexts(replica: KvReplica, backups: BackupStatus | undefined
   return [...own, ...quotaAlarms(limitsOf(replica))];
 }
 
-/** Names the voters that are connected but do not count as a spare (E9). Missing members have an alarm of their own. */
+/** Names the voters that could not help after a failure (E9). The status shows them, but they are not alarms. */
 export function ailingTexts(replica: KvReplica): string[] {
   const { ailingVoters = [] } = replica.status();
   const members = replica.members();
-  return ailingVoters
-    .filter(({ ailment }) => ailment !== "unreachable")
-    .map(({ id, ailment }) => {
-      const name = members.find((member) => member.id === id)?.name || id;
-      return `the cluster cannot count on member ${name}: ${AILMENT_TEXTS[ailment]}`;
-    });
+  return ailingVoters.map(({ id, ailment }) => {
+    const name = members.find((member) => member.id === id)?.name || id;
+    return `the cluster cannot count on member ${name}: ${AILMENT_TEXTS[ailment]}`;
+  });
 }
 
 /** Those that follow a fault of the member. */
