@@ -17,7 +17,7 @@ export interface MajorityTrial {
   readonly stallMs?: number;
   /** How long all stalls of one caller may take together. A cost that recurs exceeds this. */
   readonly maxStalledMs?: number;
-  /** Each makes one call at a healthy replica, and resolves with whether it has succeeded. */
+  /** Each makes one call at a replica that must serve, and resolves with whether it has succeeded. */
   readonly callers: readonly (() => Promise<boolean>)[];
   now(): number;
   sleep(ms: number): Promise<void>;
@@ -44,7 +44,7 @@ async function keepCalling(trial: MajorityTrial, call: () => Promise<boolean>): 
     if (waitedMs > stallMs) stalledMs += waitedMs;
     if (stalledMs > maxStalledMs) {
       throw new InvariantBroken(
-        `${check}: while ${fault}, a caller at a healthy replica has stalled for ${Math.round(stalledMs)} ms`,
+        `${check}: while ${fault}, a caller at a replica that must serve has stalled for ${Math.round(stalledMs)} ms`,
       );
     }
   }
