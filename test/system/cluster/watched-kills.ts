@@ -42,6 +42,22 @@ function writeNumbers(client: Etcd3): { goOn(): Promise<unknown>; stop(): Promis
   return { goOn: (goal = number + 50) => until(() => number >= goal), stop };
 }
 
+/**
+ * After a reconnection, etcd3 moves a watch on to the revision of the server's confirmation, although the events before
+ * that are still to come. If the next kill came first, it would skip them, whatever the server does.
+ */
+function resumeAfterLastEvent(watcher: Watcher): void {
+  const { request } = watcher;
+  let next = request.start_revision!;
+  // The client's own listeners run before these.
+  watcher.on("data", () => {
+    next = request.start_revision!;
+  });
+  watcher.on("connected", () => {
+    request.start_revision = next;
+  });
+}
+
 /** Throws unless each of the watches is told of every put exactly once. */
 export async function watchThroughKills(watches: number): Promise<void> {
   const cluster = await RealCluster.start(3);
@@ -50,10 +66,10 @@ export async function watchThroughKills(watches: number): Promise<void> {
     const hosts = cluster.endpoints.map((_, j) => `http://${cluster.endpoint((i + j) % 3)}`);
     return new Etcd3({ hosts });
   });
+  const watchers: Watcher[] = [];
   try {
     for (let i = 0; i < KEYS; i += 1) await client.put(`key/${i}`).value("0");
     const seen: number[][] = [];
-    const watchers: Watcher[] = [];
     for (let i = 0; i < watches; i += 1) {
       const numbers: number[] = [];
       seen.push(numbers);
@@ -61,6 +77,7 @@ export async function watchThroughKills(watches: number): Promise<void> {
         .key(`key/${i % KEYS}`)
         .create();
       watcher.on("put", ({ value }) => numbers.push(Number(value)));
+      resumeAfterLastEvent(watcher);
       watchers.push(watcher);
     }
     const numbers = writeNumbers(client);
@@ -81,8 +98,9 @@ export async function watchThroughKills(watches: number): Promise<void> {
       { timeoutMs: 20_000, everyMs: 50 },
     );
     for (const [i, list] of seen.entries()) assert.deepEqual(list, expected(i), `watch ${i}`);
-    await Promise.all(watchers.map((watcher) => watcher.cancel()));
   } finally {
+    // A watch that is left would reconnect for ever, and so keep a failed test from ending.
+    await Promise.all(watchers.map((watcher) => watcher.cancel()));
     client.close();
     for (const other of others) other.close();
     await cluster.close();
