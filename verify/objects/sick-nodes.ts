@@ -2,8 +2,15 @@
 import { serveBesideSickMinority } from "../world/sick-minority.js";
 import { type Callers, tolerate } from "./callers.js";
 import type { Cluster } from "./cluster.js";
-import type { Running } from "./node-machine.js";
+import type { NodeMachine, Running } from "./node-machine.js";
 import { KEYS } from "./program.js";
+
+function leadsAndFollows({ running }: NodeMachine): boolean {
+  if (running === null) return false;
+  const { id, placement } = running.node.status();
+  const own = placement?.shards.filter(({ nodes }) => nodes.includes(id)) ?? [];
+  return own.some(({ leader }) => leader === id) && own.some(({ leader }) => leader !== id);
+}
 
 /** In a cluster at rest that can do without a node. It is not whole afterwards. */
 export async function minorityStaysSick(cluster: Cluster, callers: Callers): Promise<void> {
@@ -26,6 +33,7 @@ export async function minorityStaysSick(cluster: Cluster, callers: Callers): Pro
     servers: withState,
     voters: cluster.machines,
     leader: () => withState.find(({ isLeader }) => isLeader),
+    leadsAndFollows,
     spare: cluster.spareNodes,
     use: async ({ running }) => running !== null && use(running),
     toleratedFailures: ({ running }) => running?.node.status().toleratedFailures ?? 0,

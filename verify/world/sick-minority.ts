@@ -12,6 +12,11 @@ import { isAilment, LASTING_FAULTS, type LastingFault } from "./situations.js";
 const DURATION_MS = 10_000;
 /** Enough for an election, and for a call that was sent to the old leader to time out. A lease adds its length. */
 const MAX_STALLED_MS = 4000;
+/**
+ * A machine whose commands are slow may be busy all the time with a shard that it follows. A shard that it leads is
+ * then slow, but steady, and keeps its leader until that is far behind there (E10). That takes a lag of at least this.
+ */
+const BUSY_LEADER = { stallMs: 2000 };
 const LOOK_MS = 200;
 const THIN_BYTES_PER_MS = [3, 10, 30];
 
@@ -22,6 +27,8 @@ export interface Subject<Kind extends Machine> {
   /** Those that vote. */
   readonly voters: readonly Kind[];
   leader(): Kind | undefined;
+  /** Whether that machine leads one shard and follows in another. */
+  leadsAndFollows?(machine: Kind): boolean;
   /** How many of them the cluster can do without. */
   readonly spare: number;
   /** Writes and reads through that machine, and resolves with whether both have succeeded. */
@@ -62,7 +69,16 @@ export async function serveBesideSickMinority<Kind extends Machine>(
     const callers = servers
       .filter((machine) => !sick.has(machine))
       .map((machine) => () => subject.use(machine));
-    await checkMajorityServes({ fault, durationMs: DURATION_MS, maxStalledMs: failoverMs, callers, ...time });
+    const hasBusyLeader =
+      fault === "a minority's commands stay slow" && [...sick].some((one) => subject.leadsAndFollows?.(one));
+    await checkMajorityServes({
+      fault,
+      durationMs: DURATION_MS,
+      maxStalledMs: failoverMs,
+      callers,
+      ...time,
+      ...(hasBusyLeader && BUSY_LEADER),
+    });
   };
   const end = async (): Promise<void> => {
     isOver = true;
