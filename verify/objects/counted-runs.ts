@@ -14,6 +14,7 @@ import { type Execution, Executions } from "../../src/testing/executions.js";
 import type { SomeMachine } from "../../src/testing/some-machine.js";
 import { demand } from "../server/checks/answers.js";
 import type { Site } from "../world/site.js";
+import { LostReservations } from "./lost-reservations.js";
 import type { Model } from "./model.js";
 import { type Invocation, type TypeName, versionIn } from "./program.js";
 
@@ -32,6 +33,7 @@ interface Made {
 export class CountedRuns {
   /** Some shard has a program in force. */
   hasCatalog = false;
+  readonly lostReservations: LostReservations;
   readonly #site: Site;
   readonly #model: Model;
   readonly #latestTime: () => number;
@@ -50,6 +52,7 @@ export class CountedRuns {
     this.#site = site;
     this.#model = model;
     this.#latestTime = latestTime;
+    this.lostReservations = new LostReservations(model);
   }
 
   onCommand(invocation: Invocation): void {
@@ -61,10 +64,13 @@ export class CountedRuns {
     return [...this.#made.values()].flatMap(({ tasks }) => tasks.flatMap(({ invocations }) => invocations));
   }
 
-  /** Call this whenever a copy has opened its machine. */
-  follow(machine: ObjectMachine, shard: number, replica: number): void {
+  /** Call this whenever a copy has opened its machine. `hasCrashed` is about its process. */
+  follow(machine: ObjectMachine, shard: number, replica: number, hasCrashed: () => boolean): void {
     const { log } = this.#site;
-    machine.objects.perform = (run, task) => this.#perform(shard, run, task);
+    machine.objects.perform = (run, task) => {
+      this.lostReservations.onPerformed(shard, run.batch, hasCrashed);
+      return this.#perform(shard, run, task);
+    };
     this.#executions[shard] ??= new Executions({
       onExecuted: (execution) => this.#onExecuted(shard, execution),
       onDifference: ({ name, message }) =>
@@ -129,6 +135,7 @@ export class CountedRuns {
       reached.add(`a batch is skipped because of ${isOutdated ? "a new catalog" : "another batch"}`);
       return;
     }
+    this.lostReservations.onApplied(shard, batch);
     if (batch.isReservation) reached.add("a leader reserves time for a slow command");
     for (const { task, result, invocations } of this.#made.get(name)?.tasks ?? []) {
       for (const invocation of invocations) this.#count(place, objects, invocation);

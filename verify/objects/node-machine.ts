@@ -95,6 +95,8 @@ export class NodeMachine extends Machine {
   #thread: Thread | null = null;
   /** By how much the clock of a process is wrong, apart from small moves. */
   readonly #clockErrors = new WeakMap<Process, number>();
+  /** These have ended after their node had closed. Any other end is a crash. */
+  readonly #closed = new WeakSet<Process>();
 
   constructor(world: Surroundings, name: string, release: number) {
     super(world.site, name, world.site.freeAddress(), world.site.settings.versions[1]);
@@ -233,7 +235,9 @@ export class NodeMachine extends Machine {
   /** Connects a copy that the running process has opened to the model, and to virtual time. */
   protected follow(machine: SomeMachine, shard: number, replica: number): void {
     (machine as ObjectMachine).objects.stopwatch = this.#thread!.stopwatch;
-    this.#world.runs.follow(machine as ObjectMachine, shard, replica);
+    const process = this.process!;
+    const hasCrashed = (): boolean => !process.life.isAlive && !this.#closed.has(process);
+    this.#world.runs.follow(machine as ObjectMachine, shard, replica, hasCrashed);
     this.#world.archive?.past.follow(machine, () => this.#world.time.wallNow());
     const { restore } = machine;
     machine.restore = (chunks, meta) => {
@@ -312,6 +316,7 @@ export class NodeMachine extends Machine {
     const exit = (): void => {
       if (this.process !== process) return;
       model.reached.add("a node stops in order");
+      this.#closed.add(process);
       this.stop(false);
     };
     process.askToStop("SIGTERM");

@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { SINCE } from "../../src/base/protocol-versions.js";
 import type { PendingOptions, PendingWork } from "../../src/objects/index.js";
+import { KilledLeaders } from "../../src/objects/machine/run/failures.js";
 import { demand } from "../server/checks/answers.js";
 import { tolerate } from "./callers.js";
 import type { Cluster } from "./cluster.js";
@@ -53,13 +54,20 @@ export async function cancelSome(cluster: Cluster): Promise<void> {
     if (cluster.serving.length > 0) cancelOne(cluster, dice.pick(cluster.serving)).catch(log.fail);
 }
 
-/** Retries the slow commands that are set aside, for ever. All other work of rooms and carts must finish unaided. */
+/** A command may be set aside if it is slow, or if a leader has crashed during its reservation (O12). */
+function mayBeSetAside({ runs }: Cluster, work: PendingWork): boolean {
+  if (work.kind === "effect") return false;
+  if (actionIn(work.name, work.argument).slowness !== undefined) return true;
+  return work.error === new KilledLeaders().message && runs.lostReservations.wasFor(workOf(work));
+}
+
+/** Retries the work that may be set aside, for ever. All other work of rooms and carts must finish unaided. */
 export async function retrySetAside(cluster: Cluster): Promise<void> {
   const retryAll = async (running: Running): Promise<void> => {
     for (const work of await listed(running, { failing: true })) {
       if (!work.isSetAside || work.type === "account") continue;
       demand(
-        work.kind !== "effect" && actionIn(work.name, work.argument).slowness !== undefined,
+        mayBeSetAside(cluster, work),
         () => `innocentFinishes: ${describeWork(workOf(work))} is set aside: ${work.error}`,
       );
       await running.node.retry(work);
