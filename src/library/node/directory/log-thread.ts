@@ -17,7 +17,10 @@ import {
 
 type Answered = (error: Error | null, value: number, buffer?: ArrayBuffer) => void;
 
-/** Small buffers are used again. Filling one segment with zeros would otherwise leave 16 MB of garbage. */
+/**
+ * Buffers of this size are used again. Filling one segment with zeros would otherwise leave 16 MB of garbage. It is
+ * also the size of each place in the shared memory, so a longer write is sent as a message.
+ */
 const SPARE_BYTES = 32 << 10;
 const MOST_SPARES = 32;
 
