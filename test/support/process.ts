@@ -162,6 +162,10 @@ export function processesWith(word: string): { pid: number; command: string }[] 
     .filter(({ command }) => command.includes(word));
 }
 
+export function childrenOf(pid: number): number[] {
+  return (readFileSync(`/proc/${pid}/task/${pid}/children`, "latin1").match(/\d+/g) ?? []).map(Number);
+}
+
 /** Empty if the process is gone, or has ended but was not yet waited for. */
 function commandLine(pid: string): string {
   try {

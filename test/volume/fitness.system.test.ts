@@ -110,7 +110,7 @@ describe("a lone supervisor", () => {
     const volume = new LoneVolume();
     const first = volume.start('mkdir sub; sync .; echo "pids $PPID $$"; exec sleep 600', [
       "--failover-timeout",
-      "1s",
+      "3s",
     ]);
     const pids = (await first.line("pids ")).split(" ").slice(1);
     const script = `cd ${volume.path}/sub; kill -STOP ${first.pid}; kill -9 ${pids.join(" ")} ${first.pid}; sleep 0.5; exec "$@"`;

@@ -1,13 +1,14 @@
 // A lone supervisor with its keeper and its command, as real processes.
 import assert from "node:assert/strict";
 import { once } from "node:events";
-import { chmodSync, chownSync, existsSync, mkdirSync, symlinkSync } from "node:fs";
+import { chmodSync, chownSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { connect, createServer } from "node:net";
 import { join } from "node:path";
 import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
 import { PROGRAM, ROOT } from "../support/checkout.js";
 import { freePort } from "../support/free-port.js";
-import { allGone, processesWith, run } from "../support/process.js";
+import { allGone, childrenOf, processesWith, run } from "../support/process.js";
 import { until } from "../support/until.js";
 import { isMounted, LoneVolume, NOBODY, synod } from "./lone.js";
 
@@ -113,6 +114,23 @@ test("the command dies with its lease, its keeper or its supervisor, and a dead 
   assert.ok(isMounted(volume.path));
   assert.match(await volume.shell("cat runs"), /^(run\n){3,}$/);
   assert.ok(!existsSync(volume.path));
+});
+
+test("a keeper that gets to the start only after a lease's time still starts the command", async () => {
+  const volume = new LoneVolume();
+  const go = join(volume.folder, "go");
+  // With the volume mounted, the supervisor has a keeper, and asks it to start the command after the cleanup.
+  const cleanup = `while grep -q " ${volume.path} " /proc/mounts && ! test -e ${go}; do sleep 0.05; done`;
+  const running = volume.start("exit 5", ["--failover-timeout", "3s", "--cleanup", cleanup]);
+  await running.line(/owns the volume/);
+  const keeper = await until(() =>
+    processesWith("volume-keeper").find(({ pid }) => childrenOf(running.pid).includes(pid)),
+  );
+  process.kill(keeper.pid, "SIGSTOP");
+  writeFileSync(go, "");
+  await sleep(4000);
+  process.kill(keeper.pid, "SIGCONT");
+  assert.equal(await running.ended, 5, running.output);
 });
 
 test("a command whose volume is unmounted lazily is killed, and starts again on a new mount", async () => {

@@ -44,6 +44,11 @@ const call = await openCLibrary();
 let run: Run | null = null;
 let mountPoint: BareMountPoint | null = null;
 let leaseEnd = 0;
+/**
+ * This start waits for a renewal of the lease. A keeper that was slow may have that among its unread messages, and if
+ * the lease has really ended, the supervisor ends the keeper.
+ */
+let delayed: Start | null = null;
 let timer: unknown;
 const descendants = new Descendants(call, commandOf(process.pid), () => run?.child?.pid);
 /** Also the orphans of a health check or a cleanup, which are no part of the command. */
@@ -64,10 +69,8 @@ function start(given: Start): void {
   const { file, args, cwd, user } = given.launch;
   const { env, problem } = hostnames.prepare(given.hostname, given.launch.env);
   if (problem !== null) tell({ kind: "warning", text: problem, isLasting: true });
-  if (machineNow(call) >= leaseEnd) {
-    tell(notStarted(statusOfSignal("SIGKILL"), null));
-    return;
-  }
+  delayed = machineNow(call) >= leaseEnd ? given : null;
+  if (delayed !== null) return;
   const onError = ({ code, message }: NodeJS.ErrnoException): void =>
     tell(notStarted(code === "ENOENT" ? NOT_FOUND : NOT_RUNNABLE, message));
   let child: ChildProcess;
@@ -105,6 +108,11 @@ function start(given: Start): void {
     over.abort();
     tell({ kind: "ended", status, problem: null, isLeftBehind: (await own.cleaned) === false });
   });
+}
+
+function cancelDelayedStart(signal: NodeJS.Signals): void {
+  delayed = null;
+  tell(notStarted(statusOfSignal(signal), null));
 }
 
 /** The cleanup does not wait until the processes are gone, which takes as long as the supervisor is stuck. */
@@ -157,14 +165,17 @@ process.on("message", (message: ToKeeper) => {
     case "signal":
       return void run?.child?.kill(message.name);
     case "terminate":
+      if (delayed !== null) return cancelDelayedStart(delayed.stopSignal);
       if (run === null) return;
       run.isTerminating = true;
       return void run.child?.kill(run.stopSignal);
     case "kill":
+      if (delayed !== null) cancelDelayedStart("SIGKILL");
       return kill();
     case "keepUntil":
       leaseEnd = message.machineMs;
-      return watchLease();
+      watchLease();
+      if (delayed !== null) start(delayed);
   }
 });
 process.on("SIGCHLD", () => orphans.reap());

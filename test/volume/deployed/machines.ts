@@ -1,10 +1,10 @@
 // Three Debian machines with real systemd and Docker, as containers on the network of `Hosts`. They need root.
 import assert from "node:assert/strict";
 import { createHash } from "node:crypto";
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmdirSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { ROOT } from "../../support/checkout.js";
-import { type Running, run, start } from "../../support/process.js";
+import { childrenOf, type Running, run, start } from "../../support/process.js";
 import { scratchFolder } from "../../support/scratch-folder.js";
 import { until } from "../../support/until.js";
 import { HOSTS, type Hosts, withHosts } from "../hosts.js";
@@ -67,10 +67,6 @@ export function release(): Promise<string> {
     return folder;
   })();
   return built;
-}
-
-function childrenOf(pid: number): number[] {
-  return (readFileSync(`/proc/${pid}/task/${pid}/children`, "latin1").match(/\d+/g) ?? []).map(Number);
 }
 
 export class Machines {
