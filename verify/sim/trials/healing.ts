@@ -67,7 +67,8 @@ export function survivors(
   for (let tries = 1 + random.below(3); tries > 0 && candidates.length > 0; tries -= 1) {
     const [failing] = candidates.splice(random.below(candidates.length), 1);
     const others = left.filter((id) => id !== failing);
-    const sound = others.filter((id) => !world.host(id).isDamaged);
+    // A fenced replica counts as a failure already: it does not lead, and needs another's state (C1).
+    const sound = others.filter((id) => !world.host(id).isDamaged && !world.ghost.fenced.has(id));
     if (areEnough(world, sound)) left = others;
   }
   return left;
