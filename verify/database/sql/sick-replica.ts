@@ -23,8 +23,10 @@ const MAX_STALLED_MS = 2000;
 const MAX_STALLED_BY_SLOW_DISK_MS = 3000;
 /** A leader must be replaced first, and a thin link delays even that. */
 const MAX_STALLED_BY_LEADER_MS = 6000;
-/** A replica on a thin link may write, and even lead, while that link keeps up. Calls are then slow, but steady. */
+/** A replica on a thin link may write while that link keeps up. Calls are then slow, but steady. */
 const THIN_LINK = { stallMs: 2500 };
+/** It may even lead (E8). All values then cross its link, and so do the commits that travel with the write lock. */
+const THIN_LEADER = { stallMs: 3500 };
 /** A witness gets no values, so it does not find the leader slow, and nobody can replace that one (E8). */
 const THIN_LEADER_WITH_WITNESS = { stallMs: MAX_STALLED_BY_LEADER_MS };
 const AT_ONCE_MS = 50;
@@ -133,7 +135,7 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
   const keepWriting = async (): Promise<void> => {
     for (; !isOver; await world.sleep(200)) await write(id);
   };
-  const staysLeader = id === world.leader && world.holders.length < world.ids.length;
+  const ofThinLeader = world.holders.length < world.ids.length ? THIN_LEADER_WITH_WITNESS : THIN_LEADER;
   const isSlowDisk = fault === "a minority's disks stay a hundred times slower";
   const byFollowerMs = isSlowDisk ? MAX_STALLED_BY_SLOW_DISK_MS : MAX_STALLED_MS;
   const checkServes = () =>
@@ -141,7 +143,7 @@ export async function serveBesideSickReplica(stage: Stage, clients: readonly Cli
       fault,
       durationMs: DURATION_MS,
       maxStalledMs: id === world.leader ? MAX_STALLED_BY_LEADER_MS : byFollowerMs,
-      ...(fault === "a minority's links stay thin" && (staysLeader ? THIN_LEADER_WITH_WITNESS : THIN_LINK)),
+      ...(fault === "a minority's links stay thin" && (id === world.leader ? ofThinLeader : THIN_LINK)),
       callers: world.holders.filter((each) => each !== id).map((healthy) => () => write(healthy)),
       now: () => world.time.now(),
       sleep: (ms) => world.sleep(ms),
