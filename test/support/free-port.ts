@@ -4,7 +4,8 @@ import { randomInt } from "node:crypto";
 import { createSocket, type Socket } from "node:dgram";
 import { createServer } from "node:net";
 
-const LOWEST = 10_000;
+/** `fetch` refuses to connect to some ports, of which 10080 is the highest. */
+const LOWEST = 10_081;
 const HIGHEST = 32_767;
 
 /** Locks a TCP port against other tests by binding the UDP port with the same number. False if it is taken. */
