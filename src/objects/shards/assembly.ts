@@ -75,7 +75,7 @@ export function startShardedNode<Types extends ObjectTypes>(assembly: Assembly<T
 
 /** What the parts in one thread share. */
 interface Timing {
-  readonly platform: Platform;
+  readonly platform: Platform & { readonly clock: SharedClock };
   readonly times: HostOptions["times"];
   readonly pace: Pace;
 }
@@ -156,6 +156,7 @@ export function startHub(
     entries,
     replaceAfterMs,
     windowBytes: simulated?.windowBytes,
+    clock: platform.clock,
     backups: {
       ...times,
       ...platform,

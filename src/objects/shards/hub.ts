@@ -19,6 +19,7 @@ import type { HostPort, HubPort, Message, RouterPort, ShardMessage } from "./mes
 import { Multiplexer, type MultiplexerEvents } from "./mesh/multiplexer.js";
 import { isFormed, type Plan } from "./mesh/plan.js";
 import type { CopyReport, NodeFacts, NodeId, NodeReport } from "./mesh/reports.js";
+import type { SharedClock } from "./mesh/shared-clock.js";
 import { type ConnectedNode, NO_VIEW, plannedView, type View } from "./mesh/view.js";
 import { nodeRules } from "./placement/node-changes.js";
 import {
@@ -40,6 +41,7 @@ export interface HubOptions {
   readonly entries: Entries;
   readonly replaceAfterMs: number;
   readonly windowBytes: number | undefined;
+  readonly clock: SharedClock;
   readonly backups: Omit<BackupsOptions, "hub">;
 }
 
@@ -97,7 +99,7 @@ export class Hub implements HubPort {
       onMessage: (from, message) => this.#onMessage(from, message),
       onMalformed: (from, error) => this.warn({ text: `node ${from} sent a malformed message`, error }),
     };
-    this.#multiplexer = new Multiplexer(events, options.windowBytes);
+    this.#multiplexer = new Multiplexer(events, options.clock, options.windowBytes);
     this.backups = new Backups({ ...options.backups, hub: this });
     const backing = this.backups.backing(options.entries);
     const ownerRules = nodeRules(this);

@@ -7,6 +7,7 @@ import { memoryFor } from "../../machine/formats/value.js";
 import { type Bundle, decodeBundle, encodeBundle } from "./bundle-format.js";
 import type { Message, ReplyMessage, RequestMessage } from "./messages.js";
 import type { NodeId } from "./reports.js";
+import type { SharedClock } from "./shared-clock.js";
 
 /** Requests and replies wait here beyond this much in flight, so that they never crowd out heartbeats. */
 const WINDOW_BYTES = 4 << 20;
@@ -42,6 +43,7 @@ interface Channel {
 
 export class Multiplexer implements Tunnel {
   readonly #events: MultiplexerEvents;
+  readonly #clock: SharedClock;
   readonly #channels = new Map<NodeId, Channel>();
   readonly #unsent = new Set<Channel>();
   readonly #windowBytes: number;
@@ -49,7 +51,8 @@ export class Multiplexer implements Tunnel {
   /** `open` sets this, before there are channels. */
   #network!: Pick<Network, "send">;
 
-  constructor(events: MultiplexerEvents, windowBytes = WINDOW_BYTES) {
+  constructor(events: MultiplexerEvents, clock: SharedClock, windowBytes = WINDOW_BYTES) {
+    this.#clock = clock;
     this.#windowBytes = windowBytes;
     this.#events = events;
   }
@@ -101,8 +104,9 @@ export class Multiplexer implements Tunnel {
     for (const channel of this.#channels.values()) this.#flushSoon(channel);
   }
 
+  /** The logs of the shards report their syncs one by one, so a microtask would send a bundle for each of them. */
   #flushSoon(channel: Channel): void {
-    if (this.#unsent.size === 0) void Promise.resolve().then(this.#flush);
+    if (this.#unsent.size === 0) this.#clock.afterTurn(this.#flush);
     this.#unsent.add(channel);
   }
 

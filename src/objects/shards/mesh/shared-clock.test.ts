@@ -35,3 +35,24 @@ test("a timer that fires early, and is set again for the same beat, runs once ea
   fires[0]!();
   assert.deepEqual([runs, fires.length], [1, 2]);
 });
+
+test("a task for the end of a turn follows that turn's tasks, and does not wait for those that are left", async () => {
+  let now = 0;
+  const turns: (() => void)[] = [];
+  const clock = new SharedClock(
+    { now: () => now, wallNow: () => now, at() {}, cancel() {}, soon: (turn) => void turns.push(turn) },
+    50,
+  );
+  const ran: string[] = [];
+  clock.afterTurn(() => ran.push("after"));
+  clock.soon(() => {
+    now += 100;
+    ran.push("slow");
+  });
+  clock.soon(() => ran.push("left"));
+  for (const turn of turns) {
+    turn();
+    await Promise.resolve();
+  }
+  assert.deepEqual(ran, ["slow", "after", "left"]);
+});

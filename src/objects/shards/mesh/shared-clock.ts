@@ -39,6 +39,7 @@ export class SharedClock implements Clock {
   readonly #offsetMs: number;
   readonly #beats = new Map<number, Beat>();
   #tasks: (() => void)[] = [];
+  readonly #afterTurn: (() => void)[] = [];
   #isTurnScheduled = false;
 
   constructor(clock: Clock, beatMs: number) {
@@ -97,8 +98,14 @@ export class SharedClock implements Clock {
     this.#schedule();
   }
 
+  /** Calls `task` when the running turn has ended, or else the next one, even if other tasks are left waiting. */
+  afterTurn(task: () => void): void {
+    this.#afterTurn.push(task);
+    this.#schedule();
+  }
+
   #schedule(): void {
-    if (this.#isTurnScheduled || this.#tasks.length === 0) return;
+    if (this.#isTurnScheduled || this.#tasks.length + this.#afterTurn.length === 0) return;
     this.#isTurnScheduled = true;
     this.#clock.soon(this.#turn);
   }
@@ -110,6 +117,7 @@ export class SharedClock implements Clock {
       for (let left = this.#tasks.length; left > 0 && this.now() < end; left -= 1) this.#tasks.shift()?.();
     } finally {
       // A listener of the program may throw.
+      for (const task of this.#afterTurn.splice(0)) void Promise.resolve().then(task);
       this.#isTurnScheduled = false;
       this.workMs += this.now() - start;
       this.#schedule();
