@@ -300,6 +300,7 @@ export class Hub implements HubPort {
     for (const part of [this.#router, this.#planner, this.backups]) part.onView(this.view);
   }
 
+  /** Call this after the hosts have closed. A bundle that has not left by then is lost, as with a broken connection. */
   async close(): Promise<void> {
     this.#stopTimer();
     await Promise.all([this.placementGroup.embedded.close(), this.backups.close()]);

@@ -1,7 +1,7 @@
 // Multiplexers on links that the tests control.
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { setImmediate as afterTurn } from "node:timers/promises";
+import { setImmediate } from "node:timers/promises";
 import type { BundleMessage, Identity } from "../../../library/for-products/replicas.js";
 import { NodeClock } from "../../../library/node/node-clock.js";
 import { decodeBundle } from "./bundle-format.js";
@@ -38,7 +38,7 @@ test("shards bundles: the frames of one turn of the event loop leave together, i
     // Microtasks run between the callbacks of one turn, such as the syncs of two logs.
     await Promise.resolve();
   }
-  await afterTurn();
+  await setImmediate();
   assert.deepEqual(
     bundles.map(({ bytes }) => decodeBundle(bytes).messages),
     [frames],
@@ -60,7 +60,7 @@ test("shards loss unnoticed: both sides learn of a lost bundle from the next one
   const resetsAfterProbes = async (...senders: NodeId[]): Promise<NodeId[]> => {
     for (const sender of senders) {
       sides[sender - 1]!.probe();
-      await afterTurn();
+      await setImmediate();
     }
     return resets.splice(0);
   };

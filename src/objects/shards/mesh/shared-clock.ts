@@ -98,7 +98,7 @@ export class SharedClock implements Clock {
     this.#schedule();
   }
 
-  /** Calls `task` when the running turn has ended, or else the next one, even if other tasks are left waiting. */
+  /** Calls `task` after the current turn. Outside a turn, it schedules one. Tasks left for later do not delay it. */
   afterTurn(task: () => void): void {
     this.#afterTurn.push(task);
     this.#schedule();
@@ -117,9 +117,10 @@ export class SharedClock implements Clock {
       for (let left = this.#tasks.length; left > 0 && this.now() < end; left -= 1) this.#tasks.shift()?.();
     } finally {
       // A listener of the program may throw.
-      for (const task of this.#afterTurn.splice(0)) void Promise.resolve().then(task);
       this.#isTurnScheduled = false;
       this.workMs += this.now() - start;
+      // As microtasks, they follow the callbacks of the promises that this turn has settled.
+      for (const task of this.#afterTurn.splice(0)) void Promise.resolve().then(task);
       this.#schedule();
     }
   };
