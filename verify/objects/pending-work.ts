@@ -79,12 +79,15 @@ export async function retrySetAside(cluster: Cluster): Promise<void> {
     );
 }
 
+/** Whether the release that the nodes run may be unable to finish this work. */
+type IsBlocked = (work: Work) => boolean;
+
 /** Once nothing changes any more, `pending()` and `inspect()` must show what the model has. */
-export async function checkPendingWork(cluster: Cluster): Promise<void> {
+export async function checkPendingWork(cluster: Cluster, isBlocked: IsBlocked = () => false): Promise<void> {
   let flaw: string | null = "no node answers";
   const look = async (running: Running): Promise<void> => {
     try {
-      flaw = (await flawOfLists(cluster, running)) ?? (await flawOfObjects(cluster, running));
+      flaw = (await flawOfLists(cluster, running, isBlocked)) ?? (await flawOfObjects(cluster, running));
     } catch (error) {
       tolerate(cluster, running, "", error);
     }
@@ -96,12 +99,18 @@ export async function checkPendingWork(cluster: Cluster): Promise<void> {
   await cluster.until(isFlawless, () => flaw!);
 }
 
-async function flawOfLists({ model, site }: Cluster, running: Running): Promise<string | null> {
+async function flawOfLists(
+  { model, site }: Cluster,
+  running: Running,
+  isBlocked: IsBlocked,
+): Promise<string | null> {
   const names = (work: readonly Work[]): string[] => work.map(describeWork).sort();
   const all = await listed(running, {});
   // An effect may have succeeded without that being recorded. After a rollback, no node may be able to run it again.
-  const isLeftOver = ({ kind, type, name }: Work): boolean =>
-    kind === "effect" && model.effects.get(name)?.isDone === true && !(type in running.node.objects);
+  const isLeftOver = (work: Work): boolean =>
+    work.kind === "effect" &&
+    model.effects.get(work.name)?.isDone === true &&
+    (!(work.type in running.node.objects) || isBlocked(work));
   const found = names(all.map(workOf).filter((work) => !isLeftOver(work)));
   if (!isDeepStrictEqual(found, names(model.pending)))
     return `showsWork: pending() has [${found}], not [${names(model.pending)}]`;

@@ -120,7 +120,7 @@ export async function finishReleases(cluster: Cluster, releases: Releases, clien
     () => late().length === 0,
     () => `delaysNoOther: never run: ${late().map(describeWork).join(", ")}`,
   );
-  await checkPendingWork(cluster);
+  await checkPendingWork(cluster, (work) => unblocked([work], release, clients.causes).length === 0);
   if (model.mail.pending.size > 0)
     model.reached.add(`messages wait for ${release === Release.first ? "a command" : "a migration"}`);
   await cluster.withAnyNode((running) => cancelOne(cluster, running));
