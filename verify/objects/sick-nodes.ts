@@ -5,11 +5,11 @@ import type { Cluster } from "./cluster.js";
 import type { NodeMachine, Running } from "./node-machine.js";
 import { KEYS } from "./program.js";
 
-function leadsAndFollows({ running }: NodeMachine): boolean {
+function leadsOneOfSeveral({ running }: NodeMachine): boolean {
   if (running === null) return false;
   const { id, placement } = running.node.status();
   const own = placement?.shards.filter(({ nodes }) => nodes.includes(id)) ?? [];
-  return own.some(({ leader }) => leader === id) && own.some(({ leader }) => leader !== id);
+  return own.length > 1 && own.some(({ leader }) => leader === id);
 }
 
 /** In a cluster at rest that can do without a node. It is not whole afterwards. */
@@ -33,7 +33,7 @@ export async function minorityStaysSick(cluster: Cluster, callers: Callers): Pro
     servers: withState,
     voters: cluster.machines,
     leader: () => withState.find(({ isLeader }) => isLeader),
-    leadsAndFollows,
+    leadsOneOfSeveral,
     spare: cluster.spareNodes,
     use: async ({ running }) => running !== null && use(running),
     toleratedFailures: ({ running }) => running?.node.status().toleratedFailures ?? 0,

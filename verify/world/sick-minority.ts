@@ -15,8 +15,13 @@ const MAX_STALLED_MS = 4000;
 /**
  * A machine whose commands are slow may be busy all the time with a shard that it follows. A shard that it leads is
  * then slow, but steady, and keeps its leader until that is far behind there (E10). That takes a lag of at least this.
+ * A machine on a thin link may also keep one shard for a while, because each follower judges that link alone (E8).
  */
 const BUSY_LEADER = { stallMs: 2000 };
+const SLOWING_FAULTS: readonly LastingFault[] = [
+  "a minority's commands stay slow",
+  "a minority's links stay thin",
+];
 const LOOK_MS = 200;
 const THIN_BYTES_PER_MS = [3, 10, 30];
 
@@ -27,8 +32,8 @@ export interface Subject<Kind extends Machine> {
   /** Those that vote. */
   readonly voters: readonly Kind[];
   leader(): Kind | undefined;
-  /** Whether that machine leads one shard and follows in another. */
-  leadsAndFollows?(machine: Kind): boolean;
+  /** Whether that machine leads a shard and has a copy of another, in which it follows now or after a handover. */
+  leadsOneOfSeveral?(machine: Kind): boolean;
   /** How many of them the cluster can do without. */
   readonly spare: number;
   /** Writes and reads through that machine, and resolves with whether both have succeeded. */
@@ -70,7 +75,7 @@ export async function serveBesideSickMinority<Kind extends Machine>(
       .filter((machine) => !sick.has(machine))
       .map((machine) => () => subject.use(machine));
     const hasBusyLeader =
-      fault === "a minority's commands stay slow" && [...sick].some((one) => subject.leadsAndFollows?.(one));
+      SLOWING_FAULTS.includes(fault) && [...sick].some((one) => subject.leadsOneOfSeveral?.(one));
     await checkMajorityServes({
       fault,
       durationMs: DURATION_MS,
