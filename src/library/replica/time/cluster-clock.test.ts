@@ -1,4 +1,5 @@
-// Readings of the other clocks that are older than a reset of the state's time (T2) must not move it ahead again.
+// Readings of the other clocks must not move the state's time ahead: neither those that are older than a reset of that
+// time (T2), nor those that were answered late (T1).
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate as turn } from "node:timers/promises";
@@ -7,13 +8,14 @@ import { ClusterClock } from "./cluster-clock.js";
 const TODAY = 1_800_000_000_000;
 const NEXT_YEAR = TODAY + 365 * 86_400_000;
 
-/** The own clock is right. Time stands still, so no timer fires. */
-function startedClock() {
+/** The own clock shows `wall` at first. Time passes only in `wait`, and no timer fires. */
+function startedClock(wall = TODAY) {
   const state = { time: 0 };
+  let now = 0;
   const questions: ((answer: Uint8Array) => void)[] = [];
   const clock = new ClusterClock({
     self: 3,
-    clock: { now: () => 0, wallNow: () => TODAY, at() {}, cancel() {}, soon() {} },
+    clock: { now: () => now, wallNow: () => wall + now, at() {}, cancel() {}, soon() {} },
     questions: { answerWith() {}, askMember: () => new Promise((resolve) => questions.push(resolve)) },
     others: () => [1, 2],
     isLinked: () => true,
@@ -22,18 +24,21 @@ function startedClock() {
     onBroken: assert.ifError,
   });
   clock.start();
-  /** Answers the two oldest questions. */
-  const answer = (time: number) => {
+  /** Answers the oldest questions. */
+  const answer = (time: number, count = 2) => {
     const bytes = Buffer.alloc(8);
     bytes.writeDoubleBE(time);
-    for (const resolve of questions.splice(0, 2)) resolve(bytes);
+    for (const resolve of questions.splice(0, count)) resolve(bytes);
     return turn();
   };
   const execute = (time: number) => {
     state.time = time;
     clock.onExecuted();
   };
-  return { clock, answer, execute };
+  const wait = (ms: number) => {
+    now += ms;
+  };
+  return { clock, answer, execute, wait };
 }
 
 test("a reset is noticed although nobody has asked for the time while the state's was ahead", async () => {
@@ -54,4 +59,21 @@ test("answers to questions from before a reset do not count", async () => {
   assert.deepEqual([clock.now(), clock.isKnown], [TODAY, false]);
   await answer(TODAY);
   assert.deepEqual([clock.now(), clock.isKnown], [TODAY, true]);
+});
+
+for (const delayMs of [1500, 5000]) {
+  test(`a clock that is ahead is set right although a paused voter answers after ${delayMs} ms`, async () => {
+    const { clock, answer, wait } = startedClock(NEXT_YEAR);
+    await answer(TODAY, 1);
+    wait(delayMs);
+    await answer(TODAY + delayMs, 1);
+    assert.deepEqual([clock.now(), clock.majorityNow()], [TODAY + delayMs, TODAY + delayMs]);
+  });
+}
+
+test("answers that take long to come back do not overrule a clock that is right", async () => {
+  const { clock, answer, wait } = startedClock();
+  wait(5000);
+  await answer(TODAY);
+  assert.deepEqual([clock.now(), clock.alarms], [TODAY + 5000, []]);
 });

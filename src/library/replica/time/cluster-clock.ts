@@ -194,10 +194,15 @@ export class ClusterClock {
     this.#ports.onCompared();
   }
 
-  /** Of the times that the reading allows, this takes the one that is closest to the own. */
+  /**
+   * Of the times that the reading allows, this takes the one that is closest to the own. If even that one disagrees,
+   * it takes the earliest, because the latest is in the future by as long as the question had to wait.
+   */
   #clockOf(replica: ReplicaId, own: Offset): KnownClock | undefined {
     const reading = this.#readings.get(replica);
-    return reading && { replica, aheadMs: Math.min(Math.max(own, reading.least), reading.most) - own };
+    if (reading === undefined) return undefined;
+    const closest = Math.min(Math.max(own, reading.least), reading.most);
+    return { replica, aheadMs: (agree(closest, own) ? closest : reading.least) - own };
   }
 
   #askAgain(peers: readonly ReplicaId[]): void {
