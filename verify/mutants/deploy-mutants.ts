@@ -61,6 +61,14 @@ export const DEPLOY_MUTANTS: readonly Mutant[] = [
     caughtBy: { search: "deploys", check: "keepsTime" },
   },
   {
+    name: "T1 late answer",
+    what: "a clock that is ahead goes by the latest time that a late answer allows",
+    file: CLOCK,
+    find: "aheadMs: least - own",
+    replace: "aheadMs: closest - own",
+    caughtBy: { tests: "src/library/replica/time/cluster-clock.test.ts" },
+  },
+  {
     name: "T1 unconfirmed",
     what: "a command gets its time before another clock has been compared",
     file: "src/library/replica/time/timekeeper.ts",

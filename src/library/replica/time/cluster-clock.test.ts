@@ -62,7 +62,7 @@ test("answers to questions from before a reset do not count", async () => {
 });
 
 for (const delayMs of [1500, 5000]) {
-  test(`a clock that is ahead is set right although a paused voter answers after ${delayMs} ms`, async () => {
+  test(`T1 late answer: a voter that pauses for ${delayMs} ms does not move the time ahead`, async () => {
     const { clock, answer, wait } = startedClock(NEXT_YEAR);
     await answer(TODAY, 1);
     wait(delayMs);
@@ -77,3 +77,21 @@ test("answers that take long to come back do not overrule a clock that is right"
   await answer(TODAY);
   assert.deepEqual([clock.now(), clock.alarms], [TODAY + 5000, []]);
 });
+
+for (const [how, wall] of [
+  ["ahead", NEXT_YEAR],
+  ["behind", 0],
+] as const) {
+  test(`an answer that takes long to come back still helps to outvote a clock that is ${how}`, async () => {
+    const { clock, answer, wait } = startedClock(wall);
+    await answer(TODAY, 1);
+    wait(5000);
+    await answer(TODAY, 1);
+    const time = clock.majorityNow();
+    assert.ok(TODAY <= time && time <= TODAY + 5000, `${time}`);
+    assert.deepEqual(
+      clock.alarms.map(({ key }) => key),
+      ["3 true"],
+    );
+  });
+}

@@ -51,6 +51,8 @@ interface KnownClock {
   readonly replica: ReplicaId;
   /** How far it is ahead of the own time of day. */
   readonly aheadMs: number;
+  /** How much further ahead it may be, because its answer took time. */
+  readonly marginMs: number;
 }
 
 /** A fault about clocks. `key` stays the same while the fault does, although its text has changing numbers. */
@@ -167,13 +169,13 @@ export class ClusterClock {
     const own = clock.wallNow() - clock.now();
     if (hasJumped(own, this.#own)) this.#askedAllAt = clock.now();
     const theirs = others.flatMap((replica) => this.#clockOf(replica, own) ?? []);
-    const clocks = [{ replica: self, aheadMs: 0 }, ...theirs].sort((a, b) => a.aheadMs - b.aheadMs);
+    const ownClock = { replica: self, aheadMs: 0, marginMs: 0 };
+    const clocks = [ownClock, ...theirs].sort((a, b) => a.aheadMs - b.aheadMs);
     // Of two in the middle, the earlier, because a time that is too late cannot be taken back.
     const median = clocks[Math.floor((clocks.length - 1) / 2)]!;
     this.#own = own;
     this.#correctionMs = agree(median.aheadMs, 0) ? 0 : Math.round(median.aheadMs);
-    this.#hasMajority =
-      2 * clocks.filter(({ aheadMs }) => agree(aheadMs, median.aheadMs)).length > clocks.length;
+    this.#hasMajority = 2 * clocks.filter((known) => mayAgree(known, median)).length > clocks.length;
 
     // If the own clock has jumped since a reading, the other one may have jumped too.
     const current = others.filter((peer) => !hasJumped(own, this.#readings.get(peer)?.own ?? Number.NaN));
@@ -201,8 +203,10 @@ export class ClusterClock {
   #clockOf(replica: ReplicaId, own: Offset): KnownClock | undefined {
     const reading = this.#readings.get(replica);
     if (reading === undefined) return undefined;
-    const closest = Math.min(Math.max(own, reading.least), reading.most);
-    return { replica, aheadMs: (agree(closest, own) ? closest : reading.least) - own };
+    const { least, most } = reading;
+    const closest = Math.min(Math.max(own, least), most);
+    if (agree(closest, own)) return { replica, aheadMs: closest - own, marginMs: 0 };
+    return { replica, aheadMs: least - own, marginMs: most - least };
   }
 
   #askAgain(peers: readonly ReplicaId[]): void {
@@ -216,7 +220,7 @@ export class ClusterClock {
 
   #judge(clocks: readonly KnownClock[], median: KnownClock): void {
     const { self, isLinked } = this.#ports;
-    const wrong = clocks.filter(({ aheadMs }) => !agree(aheadMs, median.aheadMs));
+    const wrong = clocks.filter((known) => !mayAgree(known, median));
     const isOutvoted = 2 * wrong.length < clocks.length;
     const alarms: ClockAlarm[] = [];
     for (const { replica, aheadMs } of wrong) {
@@ -239,6 +243,12 @@ export class ClusterClock {
 
 function agree(aMs: number, bMs: number): boolean {
   return Math.abs(aMs - bMs) <= TOLERANCE_MS;
+}
+
+/** A slow answer is no evidence against a clock. */
+function mayAgree(a: KnownClock, b: KnownClock): boolean {
+  const [earlier, later] = a.aheadMs <= b.aheadMs ? [a, b] : [b, a];
+  return later.aheadMs - (earlier.aheadMs + earlier.marginMs) <= TOLERANCE_MS;
 }
 
 function hasJumped(offset: Offset, before: Offset): boolean {
