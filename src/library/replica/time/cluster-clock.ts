@@ -197,8 +197,8 @@ export class ClusterClock {
   }
 
   /**
-   * Of the times that the reading allows, this takes the one that is closest to the own. If even that one disagrees,
-   * it takes the earliest, because the latest is in the future by as long as the question had to wait.
+   * A reading gives a range of possible times. If that range comes close to this replica's clock, the nearest time in
+   * it is used. Otherwise the earliest one is used, because a delayed question pushes the latest one into the future.
    */
   #clockOf(replica: ReplicaId, own: Offset): KnownClock | undefined {
     const reading = this.#readings.get(replica);
@@ -245,7 +245,7 @@ function agree(aMs: number, bMs: number): boolean {
   return Math.abs(aMs - bMs) <= TOLERANCE_MS;
 }
 
-/** A slow answer is no evidence against a clock. */
+/** Whether two clocks could be within the tolerance of each other, allowing for how long their answers took. */
 function mayAgree(a: KnownClock, b: KnownClock): boolean {
   const [earlier, later] = a.aheadMs <= b.aheadMs ? [a, b] : [b, a];
   return later.aheadMs - (earlier.aheadMs + earlier.marginMs) <= TOLERANCE_MS;
