@@ -104,12 +104,14 @@ export class Uploads {
   }
 }
 
-/** Resolves with the owner, once all three are ready. */
+/** Resolves with the owner, once all three are ready and the application answers. */
 export async function settle(machines: Machines): Promise<number> {
   for (const host of HOSTS)
     await machines.until(
       async () => (await machines.attempt(host, "curl -sf http://127.0.0.1:9100/readyz")).status === 0,
     );
+  // `/readyz` does not wait for the command, and a process that has just begun has no heartbeat or signal handler yet.
+  await machines.until(() => ask(machines, 1));
   return machines.until(async () => {
     for (const host of HOSTS)
       if ((await machines.attempt(host, `pgrep -u ${APP_UID} -f app.js`)).status === 0) return host;
