@@ -79,6 +79,19 @@ test("B3 exclusively: no quick read runs beside exclusive work", () =>
     assert.equal(await quickCount(follower), 0n);
   }, ALWAYS_FRESH));
 
+test("the program's thread does not parse a write, and still answers a read that quotes one", (t) =>
+  onCluster(async ({ client, program }) => {
+    await client.execute("CREATE TABLE t (a)");
+    const parse = t.mock.method(JSON, "parse");
+    await client.execute("\n  insert into t values ('marked')");
+    assert.equal(parse.mock.calls.filter(({ arguments: [text] }) => text.includes("marked")).length, 1);
+
+    const read = t.mock.method(program.quickReads, "read");
+    const quoted = '{"sql": "INSERT INTO t VALUES (1)"}';
+    assert.deepEqual(await client.rows({ sql: "SELECT ?", args: [quoted] }), [[quoted]]);
+    assert.equal(read.mock.callCount(), 1);
+  }));
+
 test("B3 temporary: a connection reads its temporary table, and not the one that it hides", () =>
   onCluster(async ({ program }) => {
     const connection = program.connect({});

@@ -25,6 +25,9 @@ import { looksLikeRead, MAX_QUICK_BODY, type QuickReads } from "./quick-reads.js
 import { pipelineIn, QuickTransactions } from "./quick-transactions.js";
 import type { RemoteReplica } from "./remote-replica.js";
 
+/** A wrong match would only send a read to the replica's thread. */
+const PLAIN_WRITE = /"sql"\s*:\s*"(?:\s|\\[nrt])*(?:INSERT|UPDATE|DELETE|REPLACE)\b/i;
+
 export class RemoteService {
   readonly #replica: RemoteReplica;
   readonly #service: number;
@@ -111,8 +114,8 @@ export class RemoteService {
 
 /** Null unless the request opens a stream for one read, and closes it. That is how clients send a query. */
 function singleReadIn(body: string): Query | null {
-  // This spares the statements of a transaction a second parse.
-  if (body.length > MAX_QUICK_BODY || !body.includes('"close"')) return null;
+  // This spares writes and the statements of a transaction a second parse.
+  if (body.length > MAX_QUICK_BODY || !body.includes('"close"') || PLAIN_WRITE.test(body)) return null;
   const pipeline = pipelineIn(body);
   if (pipeline?.baton !== null || pipeline.requests.length !== 2) return null;
   const [first, last] = pipeline.requests;
