@@ -131,14 +131,15 @@ export class ClusterLog {
     waiters.observe(() => this.#onState(running));
   }
 
-  /** It is often called in vain. */
-  #onState({ roster, unsoundReason }: LoggedState): void {
+  /** It is called after every slot, mostly in vain, so it reads no more of `state` than it needs. */
+  #onState(state: LoggedState): void {
+    const { roster } = state;
     // These voters belong to the roster. After a snapshot, the core has outdated ones for a moment.
     const { membership } = this.#ports.executor.memberships!.newest;
     if (roster === this.#roster && membership === this.#membership) return;
     const { id: self, cluster } = this.#ports.options;
     // A new member, or one that rebuilds its state, first goes through changes that are long past.
-    if (unsoundReason !== null || self >= roster.nextId) return;
+    if (state.unsoundReason !== null || self >= roster.nextId) return;
     const before = this.#members;
     const earlier = this.#membership;
     this.#onLease(roster.lease);
