@@ -9,7 +9,7 @@ export class ByteBlocks {
   readonly #blockBytes: number;
   #block = new ArrayBuffer(0);
   #size = 0;
-  #used = 0;
+  private used = 0;
 
   /** Arrays longer than a quarter of `blockBytes` get a buffer of their own. */
   constructor(blockBytes = 1 << 16) {
@@ -19,13 +19,13 @@ export class ByteBlocks {
   /** Returns `length` zeros. */
   allocate(length: number): Uint8Array {
     if (4 * length > this.#blockBytes) return new Uint8Array(length);
-    if (this.#used + length > this.#size) {
+    if (this.used + length > this.#size) {
       this.#size = Math.min(this.#blockBytes, Math.max(FIRST_BLOCK_BYTES, 2 * this.#size, length));
       this.#block = new ArrayBuffer(this.#size);
-      this.#used = 0;
+      this.used = 0;
     }
-    const bytes = new Uint8Array(this.#block, this.#used, length);
-    this.#used += length;
+    const bytes = new Uint8Array(this.#block, this.used, length);
+    this.used += length;
     return bytes;
   }
 

@@ -20,7 +20,7 @@ export const HEALTH_MUTANTS: readonly Mutant[] = [
     what: "a disk counts as sound as long as its writes end",
     file: "src/library/replica/health/disk-watch.ts",
     find: "wasSlow || isLate",
-    replace: "this.#waitedMs > 5 * electionMs",
+    replace: "this.waitedMs > 5 * electionMs",
     caughtBy: { ...IN_CLUSTER, check: "statusKeepsPromise" },
   },
   {

@@ -76,7 +76,7 @@ export const SNAPSHOT_MUTANTS: readonly Mutant[] = [
     file: "src/library/replica/state/executor.ts",
     find: "if (!this.sessions.execute(command))",
     replace:
-      "if (!this.sessions.execute(command)) { this.#next += 1; this.#slotSteps = null; return; }\nif (false)",
+      "if (!this.sessions.execute(command)) { this.next += 1; this.slotSteps = null; return; }\nif (false)",
     caughtBy: { search: "cluster", check: "values are executed in slot order" },
   },
   {

@@ -11,9 +11,9 @@ export const WAL_MUTANTS: readonly Mutant[] = [
     name: "M3",
     what: "a promise that comes along with votes is not written with them",
     file: WAL,
-    find: "const promise = Math.max(this.#promised, this.#waitingPromise);",
+    find: "const promise = Math.max(this.#promised, this.waitingPromise);",
     replace:
-      "const promise = records.length > 0 ? this.#promised : Math.max(this.#promised, this.#waitingPromise);",
+      "const promise = records.length > 0 ? this.#promised : Math.max(this.#promised, this.waitingPromise);",
     caughtBy: { search: "cluster", check: "promiseMonotonic" },
   },
   {

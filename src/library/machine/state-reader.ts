@@ -48,9 +48,9 @@ interface Frame {
 }
 
 export class StateReader {
-  /** The bytes from `#at` to `#end` have arrived but have not been read yet. */
+  /** The bytes from `at` to `#end` have arrived but have not been read yet. */
   #buffer: Uint8Array;
-  #at = 0;
+  private at = 0;
   #end: number;
   readonly #objects: object[] = [];
   readonly #stack: Frame[] = [];
@@ -58,10 +58,10 @@ export class StateReader {
   #isWhole = false;
   #root: unknown = undefined;
   /** The string or bytes being read: the kind, the content so far, and how many units are missing. */
-  #longKind = 0;
+  private longKind = 0;
   #text = "";
   #bytes: Uint8Array;
-  #longLeft = 0;
+  private longLeft = 0;
 
   /** With `whole`, which is read where it is, nothing can be added. */
   constructor(whole?: Uint8Array) {
@@ -73,9 +73,9 @@ export class StateReader {
   add(chunk: Uint8Array): void {
     for (let from = 0; from < chunk.length;) {
       if (this.#end + PART_BYTES > this.#buffer.length) {
-        this.#buffer.copyWithin(0, this.#at, this.#end);
-        this.#end -= this.#at;
-        this.#at = 0;
+        this.#buffer.copyWithin(0, this.at, this.#end);
+        this.#end -= this.at;
+        this.at = 0;
       }
       const piece = chunk.subarray(from, from + this.#buffer.length - this.#end);
       this.#buffer.set(piece, this.#end);
@@ -88,20 +88,20 @@ export class StateReader {
   /** Call this after the last chunk. Returns the state. */
   finish(): unknown {
     this.#read(1);
-    if (!this.#isWhole || this.#at !== this.#end) throw unreadable();
+    if (!this.#isWhole || this.at !== this.#end) throw unreadable();
     return this.#root;
   }
 
   /** Reads as long as at least `least` bytes are available. */
   #read(least: number): void {
-    while (this.#end - this.#at >= least && !this.#isWhole) {
+    while (this.#end - this.at >= least && !this.#isWhole) {
       if (!this.#isBegun) {
         if (this.#byte() !== FORMAT) throw unreadable();
         this.#isBegun = true;
-      } else if (this.#longKind !== 0) this.#piece();
+      } else if (this.longKind !== 0) this.#piece();
       else this.#value(this.#byte());
     }
-    if (this.#at > this.#end) throw unreadable();
+    if (this.at > this.#end) throw unreadable();
   }
 
   #value(tag: number): void {
@@ -192,37 +192,37 @@ export class StateReader {
   }
 
   #begin(kind: number): void {
-    this.#longKind = kind;
-    this.#longLeft = this.#varint();
+    this.longKind = kind;
+    this.longLeft = this.#varint();
     this.#text = "";
     if (kind === BYTES || kind === BUFFER)
-      this.#bytes = this.#known(emptyOf(kind, this.#longLeft) as Uint8Array);
-    if (this.#longLeft === 0) this.#endLong();
+      this.#bytes = this.#known(emptyOf(kind, this.longLeft) as Uint8Array);
+    if (this.longLeft === 0) this.#endLong();
     // The first piece directly follows the length.
     else this.#piece();
   }
 
   #piece(): void {
-    const units = Math.min(PIECE_UNITS, this.#longLeft);
-    if (this.#longKind === BYTES || this.#longKind === BUFFER) {
-      this.#bytes.set(this.#buffer.subarray(this.#at, this.#at + units), this.#bytes.length - this.#longLeft);
-      this.#at += units;
+    const units = Math.min(PIECE_UNITS, this.longLeft);
+    if (this.longKind === BYTES || this.longKind === BUFFER) {
+      this.#bytes.set(this.#buffer.subarray(this.at, this.at + units), this.#bytes.length - this.longLeft);
+      this.at += units;
     } else this.#text += this.#units(this.#byte() === TWO_BYTES, units);
-    this.#longLeft -= units;
-    if (this.#longLeft === 0) this.#endLong();
+    this.longLeft -= units;
+    if (this.longLeft === 0) this.#endLong();
   }
 
   #endLong(): void {
-    const kind = this.#longKind;
-    this.#longKind = 0;
+    const kind = this.longKind;
+    this.longKind = 0;
     if (kind === BYTES || kind === BUFFER) this.#take(this.#bytes);
     else this.#take(kind === BIGINT ? BigInt(this.#text) : this.#text);
   }
 
   #units(areWide: boolean, count: number): string {
-    const from = this.#at;
-    this.#at += areWide ? 2 * count : count;
-    return areWide ? this.#wideUnits(from, count) : latin1OfBytes(this.#buffer, from, this.#at);
+    const from = this.at;
+    this.at += areWide ? 2 * count : count;
+    return areWide ? this.#wideUnits(from, count) : latin1OfBytes(this.#buffer, from, this.at);
   }
 
   #wideUnits(from: number, count: number): string {
@@ -239,9 +239,9 @@ export class StateReader {
   }
 
   #byte(): number {
-    if (this.#at >= this.#end) throw unreadable();
-    this.#at += 1;
-    return this.#buffer[this.#at - 1]!;
+    if (this.at >= this.#end) throw unreadable();
+    this.at += 1;
+    return this.#buffer[this.at - 1]!;
   }
 
   #varint(): number {

@@ -94,7 +94,7 @@ export class StateWriter {
   readonly #allowsBuffers: boolean;
   readonly #buffer: Uint8Array;
   readonly #stack: Frame[] = [];
-  #filled = 0;
+  private filled = 0;
   #isBegun = false;
   /** The long string or bytes being written, if there is more to come. */
   #long: string | Uint8Array | null = null;
@@ -115,18 +115,18 @@ export class StateWriter {
 
   /** The next chunk, valid until the next call, or null at the end. Throws `StateNotWritable`. */
   next(): Uint8Array | null {
-    this.#filled = 0;
+    this.filled = 0;
     if (!this.#isBegun) {
       this.#isBegun = true;
       this.#byte(FORMAT);
       this.#value(this.#root);
     }
-    while (this.#filled < CHUNK_BYTES) {
+    while (this.filled < CHUNK_BYTES) {
       if (this.#long !== null) this.#piece(this.#long);
       else if (this.#stack.length > 0) this.#step(this.#stack[this.#stack.length - 1]!);
       else break;
     }
-    if (this.#filled > 0) return this.#buffer.subarray(0, this.#filled);
+    if (this.filled > 0) return this.#buffer.subarray(0, this.filled);
     spare = this.#buffer;
     return null;
   }
@@ -272,20 +272,20 @@ export class StateWriter {
     const to = Math.min(from + PIECE_UNITS, long.length);
     if (typeof long === "string") this.#units(long, from, to);
     else {
-      this.#buffer.set(long.subarray(from, to), this.#filled);
-      this.#filled += to - from;
+      this.#buffer.set(long.subarray(from, to), this.filled);
+      this.filled += to - from;
     }
     this.#longAt = to;
     this.#long = to < long.length ? long : null;
   }
 
   #units(text: string, from: number, to: number): void {
-    const start = this.#filled;
+    const start = this.filled;
     const buffer = this.#buffer;
     let at = start + 1;
     buffer[start] = ONE_BYTE;
     if (to - from === text.length && tryWritingAscii(buffer, at, text)) {
-      this.#filled = at + text.length;
+      this.filled = at + text.length;
       return;
     }
     for (let i = from; i < to; i += 1) {
@@ -297,7 +297,7 @@ export class StateWriter {
       buffer[at] = unit;
       at += 1;
     }
-    this.#filled = at;
+    this.filled = at;
   }
 
   #wideUnits(text: string, from: number, to: number): void {
@@ -310,8 +310,8 @@ export class StateWriter {
   }
 
   #byte(byte: number): void {
-    this.#buffer[this.#filled] = byte;
-    this.#filled += 1;
+    this.#buffer[this.filled] = byte;
+    this.filled += 1;
   }
 
   #varint(value: number): void {

@@ -57,10 +57,10 @@ export class ThreadPort<Own, Other> {
   readonly #waiting = new Map<number, Waiting>();
   readonly #outbox: Item[] = [];
   readonly #movedBuffers: ArrayBuffer[] = [];
-  #isCollecting = false;
-  #isFlushDeferred = false;
-  #hasAnswer = false;
-  #lastNumber = 0;
+  private isCollecting = false;
+  private isFlushDeferred = false;
+  private hasAnswer = false;
+  private lastNumber = 0;
   /** This says why the other thread is gone, and is null until it is. */
   #ending: Error | null = null;
 
@@ -90,8 +90,8 @@ export class ThreadPort<Own, Other> {
   /** Like `ask`, for a thread that sleeps until the answer, and so cannot wait for a promise. */
   request(name: keyof Other & string, values: unknown[], waiting: Waiting): void {
     if (!this.isOpen) throw this.#ending;
-    this.#lastNumber += 1;
-    const number = this.#lastNumber;
+    this.lastNumber += 1;
+    const number = this.lastNumber;
     this.post({ kind: "call", name, values: trimmed(values), number });
     this.#waiting.set(number, waiting);
     this.#options.onOpenCalls?.(true);
@@ -99,10 +99,10 @@ export class ThreadPort<Own, Other> {
 
   /** Delivers at once what has been sent. */
   flush(): void {
-    if (!this.#isCollecting) return;
-    this.#options.beforeDelivery?.(this.#hasAnswer);
-    this.#isCollecting = false;
-    this.#hasAnswer = false;
+    if (!this.isCollecting) return;
+    this.#options.beforeDelivery?.(this.hasAnswer);
+    this.isCollecting = false;
+    this.hasAnswer = false;
     this.#end.postMessage({ synodItems: this.#outbox.splice(0) }, this.#movedBuffers.splice(0));
     this.#options.afterDelivery?.();
   }
@@ -122,8 +122,8 @@ export class ThreadPort<Own, Other> {
 
   protected post(item: Item): void {
     if (!this.isOpen) return;
-    if (!this.#isCollecting) {
-      this.#isCollecting = true;
+    if (!this.isCollecting) {
+      this.isCollecting = true;
       this.#deferFlush();
       this.#options.beginDelivery?.();
     }
@@ -132,10 +132,10 @@ export class ThreadPort<Own, Other> {
 
   /** A long callback may flush millions of times, and must not leave as many tasks behind. */
   #deferFlush(): void {
-    if (this.#isFlushDeferred) return;
-    this.#isFlushDeferred = true;
+    if (this.isFlushDeferred) return;
+    this.isFlushDeferred = true;
     this.#options.defer(() => {
-      this.#isFlushDeferred = false;
+      this.isFlushDeferred = false;
       this.flush();
     });
   }
@@ -167,7 +167,7 @@ export class ThreadPort<Own, Other> {
     } catch (error) {
       this.post({ kind: "reject", number, error: encodeError(error) });
     }
-    this.#hasAnswer = true;
+    this.hasAnswer = true;
   }
 }
 

@@ -3,29 +3,29 @@
 import type { DiskCallback } from "./disk.js";
 
 export class InFlight {
-  #steps = 0;
-  #waiting: (() => void)[] = [];
+  private steps = 0;
+  private waiting: (() => void)[] = [];
 
   /** Returns the callback for the operation to use instead of `done`. Within `done`, another operation may start. */
   step(done: DiskCallback): DiskCallback {
-    this.#steps += 1;
+    this.steps += 1;
     return (error) => {
       try {
         done(error);
       } finally {
-        this.#steps -= 1;
-        if (this.#steps === 0) this.#tell();
+        this.steps -= 1;
+        if (this.steps === 0) this.#tell();
       }
     };
   }
 
   #tell(): void {
-    for (const resolve of this.#waiting) resolve();
-    this.#waiting = [];
+    for (const resolve of this.waiting) resolve();
+    this.waiting = [];
   }
 
   /** Resolves when no operation is in progress. */
   async ended(): Promise<void> {
-    if (this.#steps > 0) await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    if (this.steps > 0) await new Promise<void>((resolve) => this.waiting.push(resolve));
   }
 }

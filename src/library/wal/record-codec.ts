@@ -105,19 +105,19 @@ const FIRST_BUFFER = 4096;
 export class BatchAssembler {
   #buffer: Uint8Array;
   #view: DataView;
-  #length = 0;
+  private length = 0;
   /** The encoded copy of the previous list, for the next batch. */
   #repeat: Uint8Array;
-  #repeats = 0;
-  #records = 0;
-  #previousKnown: boolean;
-  #link: number;
+  private repeats = 0;
+  private records = 0;
+  private previousKnown: boolean;
+  private link: number;
   #maxSlot: Slot;
   /** The highest slot of any record that was found in the log at startup or written since. */
-  #shownUpTo: Slot;
+  private shownUpTo: Slot;
   /** The number of the first batch since startup. */
   readonly #first: number;
-  #restates: number;
+  private restates: number;
   /** The number of the next batch. */
   sequence: number;
   /** Where the values begin in the assembled batch, one after the other. */
@@ -135,12 +135,12 @@ export class BatchAssembler {
     this.#buffer = new Uint8Array(FIRST_BUFFER);
     this.#view = new DataView(this.#buffer.buffer);
     this.#repeat = new Uint8Array(REPEAT * 64);
-    this.#previousKnown = previous !== null;
-    this.#link = link;
+    this.previousKnown = previous !== null;
+    this.link = link;
     this.#maxSlot = maxSlot;
-    this.#shownUpTo = shownUpTo;
+    this.shownUpTo = shownUpTo;
     this.#first = sequence;
-    this.#restates = restates;
+    this.restates = restates;
     this.sequence = sequence;
     if (previous !== null) this.#repeatList(previous);
   }
@@ -150,15 +150,15 @@ export class BatchAssembler {
     const view = new DataView(this.#repeat.buffer);
     for (const { kind, slot, ballot } of previous) {
       if (kind >= KIND_CHOSEN) continue;
-      writeKey(view, this.#repeats * REPEAT, kind, slot, ballot);
-      this.#repeats += 1;
+      writeKey(view, this.repeats * REPEAT, kind, slot, ballot);
+      this.repeats += 1;
     }
   }
 
   /** Encodes a batch and returns its length. Call `place` next. */
   assemble(records: readonly WalRecord[], flags: number): number {
     const repeatAt = HEADER + records.length * ENTRY;
-    const lists = repeatAt + this.#repeats * REPEAT;
+    const lists = repeatAt + this.repeats * REPEAT;
     let values = 0;
     for (const record of records) values += valueLength(record);
     const end = align(lists + values, 4);
@@ -169,25 +169,25 @@ export class BatchAssembler {
     for (let at = repeatAt; at < lists; at += 1) buffer[at] = this.#repeat[at - repeatAt]!;
     buffer.fill(0, lists + values, end);
     const trailer = this.#writeTrailer(end);
-    this.#length = align(end + trailer + 1, SECTOR);
+    this.length = align(end + trailer + 1, SECTOR);
     buffer[end + trailer] = END_BYTE;
-    buffer.fill(0, end + trailer + 1, this.#length);
+    buffer.fill(0, end + trailer + 1, this.length);
     const view = this.#view;
-    this.#records = records.length;
+    this.records = records.length;
     this.valuesAt = lists;
     view.setUint32(0, MAGIC, true);
     writeU53(view, 16, this.sequence);
-    view.setUint32(24, this.#link, true);
-    view.setUint32(28, this.#length, true);
+    view.setUint32(24, this.link, true);
+    view.setUint32(28, this.length, true);
     view.setUint32(32, records.length, true);
-    view.setUint32(36, this.#repeats, true);
+    view.setUint32(36, this.repeats, true);
     view.setUint32(40, trailer / 4, true);
-    view.setUint32(44, flags | (this.#previousKnown ? 0 : FLAG_PREVIOUS_UNKNOWN), true);
+    view.setUint32(44, flags | (this.previousKnown ? 0 : FLAG_PREVIOUS_UNKNOWN), true);
     view.setUint32(48, crc32(buffer, 0, HEADER, lists), true);
     view.setUint32(52, crc32(buffer, 0, end, end + trailer), true);
     writeU53(view, 56, this.#maxSlot);
-    view.setUint32(64, this.#restates, true);
-    return this.#length;
+    view.setUint32(64, this.restates, true);
+    return this.length;
   }
 
   #reserve(length: number): void {
@@ -216,7 +216,7 @@ export class BatchAssembler {
         writeKey(view, entryAt, kind, record.slot, accepted ? record.ballot : 0);
         buffer.set(record.value, valueAt);
         if (record.slot > this.#maxSlot) this.#maxSlot = record.slot;
-        if (record.slot > this.#shownUpTo) this.#shownUpTo = record.slot;
+        if (record.slot > this.shownUpTo) this.shownUpTo = record.slot;
       }
       const length = valueLength(record);
       view.setUint32(entryAt + 16, length, true);
@@ -225,7 +225,7 @@ export class BatchAssembler {
       entryAt += ENTRY;
     }
     // Hidden records from `voidFrom` on no longer matter. There, only records found at startup or written since count.
-    if (voidFrom > 0) this.#maxSlot = Math.max(voidFrom - 1, this.#shownUpTo);
+    if (voidFrom > 0) this.#maxSlot = Math.max(voidFrom - 1, this.shownUpTo);
   }
 
   /** Lists the sectors before `end` that contain only zeros. Returns the length in bytes. */
@@ -249,26 +249,26 @@ export class BatchAssembler {
     view.setUint32(12, offset, true);
     const crc = crc32(this.#buffer, 0, 8, HEADER);
     view.setUint32(4, crc, true);
-    this.#link = crc;
-    this.#previousKnown = true;
-    this.#restates = 0;
+    this.link = crc;
+    this.previousKnown = true;
+    this.restates = 0;
     this.sequence += 1;
     this.#keepList();
-    return this.#buffer.subarray(0, this.#length);
+    return this.#buffer.subarray(0, this.length);
   }
 
   #keepList(): void {
-    if (this.#records * REPEAT > this.#repeat.length) {
-      this.#repeat = new Uint8Array(this.#records * REPEAT * 2);
+    if (this.records * REPEAT > this.#repeat.length) {
+      this.#repeat = new Uint8Array(this.records * REPEAT * 2);
     }
     let to = 0;
-    for (let i = 0; i < this.#records; i += 1) {
+    for (let i = 0; i < this.records; i += 1) {
       const from = HEADER + i * ENTRY;
       if (this.#buffer[from + 7]! >= KIND_CHOSEN) continue;
       for (let byte = 0; byte < REPEAT; byte += 1) this.#repeat[to + byte] = this.#buffer[from + byte]!;
       to += REPEAT;
     }
-    this.#repeats = to / REPEAT;
+    this.repeats = to / REPEAT;
   }
 
   /** The highest slot of any vote or learned value in the log so far, except those that no longer matter (A8). */

@@ -38,22 +38,22 @@ export class Wal {
   readonly #markAfterMs: number;
   readonly pace = new WritePace();
   /** The last turn that was appended, the last one included in a batch, and the last one proven to be synced. */
-  #turn = 0;
-  #inFlightTurn = 0;
-  #provenTurn = 0;
+  private turn = 0;
+  private inFlightTurn = 0;
+  private provenTurn = 0;
   /** Records waiting for the next batch. */
-  #waiting: WalRecord[] = [];
-  #waitingPromise: Ballot = 0;
-  #urgent = false;
+  private waiting: WalRecord[] = [];
+  private waitingPromise: Ballot = 0;
+  private urgent = false;
   /** The batch that is being written. */
-  #records: WalRecord[] = [];
+  private records: WalRecord[] = [];
   #promised: Ballot;
   #highest: number;
-  #busy = false;
+  private busy = false;
   #announcing = false;
   /** Whether the last batch has votes or learned values and no batch follows it. */
-  #needsMark = false;
-  #idleSince: number;
+  private needsMark = false;
+  private idleSince: number;
   #timer: unknown = null;
   #closing = false;
   /** Once this is set, nothing more is written or proven. */
@@ -61,7 +61,7 @@ export class Wal {
   /** Called when no write is in progress. */
   #whenIdle: (() => void) | null = null;
   /** The length of the batch that is being written. */
-  #inFlightBytes = 0;
+  private inFlightBytes = 0;
   /** Created only once, because there are many batches. */
   readonly #batchDone: DiskCallback;
 
@@ -82,8 +82,8 @@ export class Wal {
     this.#markAfterMs = options.markAfterMs ?? MARK_AFTER_MS;
     this.#promised = parts.promised;
     this.#highest = parts.segments.index;
-    this.#idleSince = options.clock.now();
-    this.#batchDone = (error) => (error === null ? this.#done(this.#inFlightBytes) : this.#fail(error));
+    this.idleSince = options.clock.now();
+    this.#batchDone = (error) => (error === null ? this.#done(this.inFlightBytes) : this.#fail(error));
   }
 
   /**
@@ -114,7 +114,7 @@ export class Wal {
   }
 
   async #writeOpening(records: readonly WalRecord[]): Promise<void> {
-    for (const record of records) this.#waiting.push(record);
+    for (const record of records) this.waiting.push(record);
     await new Promise<void>((resolve) => {
       this.#whenIdle = resolve;
       this.#begin(0);
@@ -157,15 +157,15 @@ export class Wal {
    */
   append(turn: number, promise: Ballot, records: readonly LogRecord[], urgent: boolean): void {
     if (this.#failure !== null || this.#closing) return;
-    assert(turn > this.#turn, "turns count up");
-    this.#turn = turn;
+    assert(turn > this.turn, "turns count up");
+    this.turn = turn;
     this.#raisePromise(promise);
     for (const record of records) {
-      this.#waiting.push(record);
+      this.waiting.push(record);
       // A3: a vote is also a promise. Saving it in the copies protects it from damage to the log.
       if (record.kind === "accepted") this.#raisePromise(record.ballot);
     }
-    if (urgent || this.#waitingPromise > 0) this.#urgent = true;
+    if (urgent || this.waitingPromise > 0) this.urgent = true;
     this.#next();
   }
 
@@ -180,12 +180,12 @@ export class Wal {
   }
 
   #raisePromise(ballot: Ballot): void {
-    if (ballot > this.#promised && ballot > this.#waitingPromise) this.#waitingPromise = ballot;
+    if (ballot > this.#promised && ballot > this.waitingPromise) this.waitingPromise = ballot;
   }
 
   /** Makes the waiting records urgent. */
   flush(): void {
-    this.#urgent = true;
+    this.urgent = true;
     this.#next();
   }
 
@@ -234,7 +234,7 @@ export class Wal {
     this.#space.endWaiting();
     if (this.#timer !== null) this.#options.clock.cancel(this.#timer);
     this.#timer = null;
-    if (this.#busy && this.#failure === null) await this.#idle();
+    if (this.busy && this.#failure === null) await this.#idle();
     if (this.#failure === null) {
       const marked = this.#idle();
       this.#begin(FLAG_CLEAN);
@@ -252,16 +252,16 @@ export class Wal {
 
   /** Decides what to do next. Called when something was appended or a batch is complete. */
   #next(): void {
-    if (this.#busy || this.#failure !== null) return;
+    if (this.busy || this.#failure !== null) return;
     if (this.#areCopiesDue) {
       this.#begin(0);
-    } else if (this.#waiting.length === 0 && this.#waitingPromise === 0) {
-      this.#urgent = false;
-      this.#inFlightTurn = this.#turn;
-      if (this.#provenTurn < this.#turn) this.#announceSoon();
+    } else if (this.waiting.length === 0 && this.waitingPromise === 0) {
+      this.urgent = false;
+      this.inFlightTurn = this.turn;
+      if (this.provenTurn < this.turn) this.#announceSoon();
       else if (this.#whenIdle !== null) this.#becomeIdle();
-      if (this.#needsMark) this.#armTimer();
-    } else if (this.#urgent) {
+      if (this.needsMark) this.#armTimer();
+    } else if (this.urgent) {
       this.#begin(0);
     } else {
       this.#armTimer();
@@ -280,42 +280,42 @@ export class Wal {
     this.#announcing = true;
     this.#options.clock.soon(() => {
       this.#announcing = false;
-      if (this.#failure !== null || this.#busy) return;
+      if (this.#failure !== null || this.busy) return;
       this.#announce();
       this.#next();
     });
   }
 
   #announce(): void {
-    if (this.#provenTurn === this.#inFlightTurn) return;
-    this.#provenTurn = this.#inFlightTurn;
-    this.#options.onSynced({ turn: this.#provenTurn } as Synced);
+    if (this.provenTurn === this.inFlightTurn) return;
+    this.provenTurn = this.inFlightTurn;
+    this.#options.onSynced({ turn: this.provenTurn } as Synced);
   }
 
   // There is at most one timer. It is not reset with every batch, but checks the time again when it fires.
   #armTimer(): void {
     if (this.#timer !== null || this.#closing) return;
-    this.#timer = this.#options.clock.at(this.#idleSince + this.#markAfterMs, () => {
+    this.#timer = this.#options.clock.at(this.idleSince + this.#markAfterMs, () => {
       this.#timer = null;
-      if (this.#busy || this.#failure !== null || this.#closing) return;
-      if (!this.#needsMark && this.#waiting.length === 0) return;
-      if (this.#options.clock.now() < this.#idleSince + this.#markAfterMs) this.#armTimer();
+      if (this.busy || this.#failure !== null || this.#closing) return;
+      if (!this.needsMark && this.waiting.length === 0) return;
+      if (this.#options.clock.now() < this.idleSince + this.#markAfterMs) this.#armTimer();
       else this.#begin(0);
     });
   }
 
   /** Writes all waiting records as a batch. If there are none, the empty batch is the mark. */
   #begin(flags: number): void {
-    assert(!this.#busy, "only one batch is written at a time");
-    this.#busy = true;
+    assert(!this.busy, "only one batch is written at a time");
+    this.busy = true;
     this.pace.begin(this.#options.clock.now());
-    this.#urgent = false;
-    this.#inFlightTurn = this.#turn;
-    const records = this.#waiting;
-    this.#waiting = this.#records;
-    this.#records = records;
-    const promise = Math.max(this.#promised, this.#waitingPromise);
-    this.#waitingPromise = 0;
+    this.urgent = false;
+    this.inFlightTurn = this.turn;
+    const records = this.waiting;
+    this.waiting = this.records;
+    this.records = records;
+    const promise = Math.max(this.#promised, this.waitingPromise);
+    this.waitingPromise = 0;
     const spokenUpTo = Math.max(this.#assembler.maxSlot, this.#index.watermark);
     // A promise or a compaction alone needs no batch, but records and the mark do.
     const isAlone = records.length === 0 && (promise !== this.#promised || this.#areCopiesDue);
@@ -383,7 +383,7 @@ export class Wal {
   #writeBatch(length: number): void {
     if (this.#failure !== null) return;
     const bytes = this.#assembler.place(this.#segments.index, this.#segments.position);
-    this.#inFlightBytes = length;
+    this.inFlightBytes = length;
     this.pace.add(1, length);
     this.#segments.write(bytes, this.#batchDone);
   }
@@ -392,17 +392,17 @@ export class Wal {
     if (this.#failure !== null) return;
     if (length > 0) {
       const { index, position } = this.#segments;
-      const placed = [this.#records, this.#assembler, index, position] as const;
-      this.#needsMark = indexBatch(this.#index, ...placed, this.#compaction);
+      const placed = [this.records, this.#assembler, index, position] as const;
+      this.needsMark = indexBatch(this.#index, ...placed, this.#compaction);
       this.#segments.advance(length);
     }
-    empty(this.#records);
-    this.#idleSince = this.#options.clock.now();
-    this.pace.end(this.#idleSince);
-    this.#busy = false;
+    empty(this.records);
+    this.idleSince = this.#options.clock.now();
+    this.pace.end(this.idleSince);
+    this.busy = false;
     this.#announce();
     // The callback may have appended records, so that another batch is already being written.
-    if (!this.#busy) this.#next();
+    if (!this.busy) this.#next();
   }
 
   #fail(error: Error): void {

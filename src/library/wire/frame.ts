@@ -78,82 +78,82 @@ export class FrameParser {
   /** The largest payload accepted, in bytes. */
   limit: number;
   fault: FrameFault | null = null;
-  #chunk: Uint8Array;
-  #at = 0;
-  /** The start of an incomplete frame. Its first `#gathered` bytes are filled. */
+  private chunk: Uint8Array;
+  private at = 0;
+  /** The start of an incomplete frame. Its first `gathered` bytes are filled. */
   #partial: Uint8Array;
-  #gathered = 0;
+  private gathered = 0;
   /** The length of the frame in `#partial`, including its header. Until that is known, the length of the header. */
-  #wanted = 0;
+  private wanted = 0;
 
   constructor(limit: number) {
     this.limit = limit;
-    this.#chunk = new Uint8Array(0);
+    this.chunk = new Uint8Array(0);
     this.#partial = new Uint8Array(0);
   }
 
   /** Whether a part of the next frame has arrived. Only after `next` has returned null. */
   get isWithinFrame(): boolean {
-    return this.#gathered > 0;
+    return this.gathered > 0;
   }
 
   /** Call this only after `next` has returned null. The chunk must not change while its payloads are in use. */
   push(chunk: Uint8Array): void {
     assert(
-      this.fault !== null || this.#at === this.#chunk.length,
+      this.fault !== null || this.at === this.chunk.length,
       "the previous chunk must be parsed before the next one is pushed",
     );
-    this.#chunk = chunk;
-    this.#at = 0;
+    this.chunk = chunk;
+    this.at = 0;
   }
 
   /** The next payload, starting with its kind byte; null if more bytes are needed or there was a fault. */
   next(): Uint8Array | null {
     if (this.fault !== null) return null;
-    if (this.#gathered > 0) return this.#nextGathered();
-    const available = this.#chunk.length - this.#at;
+    if (this.gathered > 0) return this.#nextGathered();
+    const available = this.chunk.length - this.at;
     if (available < FRAME_HEADER_BYTES) return this.#gather(FRAME_HEADER_BYTES);
-    const wanted = this.#frameLength(this.#chunk, this.#at);
+    const wanted = this.#frameLength(this.chunk, this.at);
     if (wanted === 0) return null;
     if (available < wanted) return this.#gather(wanted);
-    const frame = this.#chunk.subarray(this.#at, this.#at + wanted);
-    this.#at += wanted;
+    const frame = this.chunk.subarray(this.at, this.at + wanted);
+    this.at += wanted;
     return this.#payload(frame);
   }
 
   #nextGathered(): Uint8Array | null {
     if (!this.#fill()) return null;
-    if (this.#wanted === FRAME_HEADER_BYTES) {
+    if (this.wanted === FRAME_HEADER_BYTES) {
       const wanted = this.#frameLength(this.#partial, 0);
       if (wanted === 0) return null;
-      this.#wanted = wanted;
+      this.wanted = wanted;
       if (!this.#fill()) return null;
     }
-    const frame = this.#partial.subarray(0, this.#wanted);
+    const frame = this.#partial.subarray(0, this.wanted);
     this.#partial = new Uint8Array(0);
-    this.#gathered = 0;
+    this.gathered = 0;
     return this.#payload(frame);
   }
 
   #gather(wanted: number): null {
-    this.#wanted = wanted;
+    this.wanted = wanted;
     this.#fill();
     return null;
   }
 
   /** Moves bytes from the chunk to `#partial`. Returns whether that has everything it needs. */
   #fill(): boolean {
-    const count = Math.min(this.#wanted - this.#gathered, this.#chunk.length - this.#at);
-    const end = this.#gathered + count;
+    const count = Math.min(this.wanted - this.gathered, this.chunk.length - this.at);
+    const end = this.gathered + count;
     if (end > this.#partial.length) {
-      const grown = new Uint8Array(Math.min(this.#wanted, end * GROWTH));
-      grown.set(this.#partial.subarray(0, this.#gathered));
+      const grown = new Uint8Array(Math.min(this.wanted, end * GROWTH));
+      grown.set(this.#partial.subarray(0, this.gathered));
       this.#partial = grown;
     }
-    this.#partial.set(this.#chunk.subarray(this.#at, this.#at + count), this.#gathered);
-    this.#at += count;
-    this.#gathered = end;
-    return end === this.#wanted;
+    this.#partial.set(this.chunk.subarray(this.at, this.at + count), this.gathered);
+    this.at += count;
+    this.gathered = end;
+    return end === this.wanted;
   }
 
   /** The length of the frame whose header is at `at`; 0 after setting `fault`. */

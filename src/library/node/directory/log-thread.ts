@@ -67,7 +67,7 @@ export class LogThread implements FileCalls {
   readonly #shared = shareMemory(SPARE_BYTES);
   #replicas = 0;
   /** The replicas, the open files and the unanswered calls. */
-  #users = 0;
+  private users = 0;
   /** Once this is set, every call fails with it. Node.js has then closed the files of the thread. */
   #ended: Error | null = null;
 
@@ -107,7 +107,7 @@ export class LogThread implements FileCalls {
       running.add(thread);
     }
     thread.#replicas += 1;
-    thread.#users += 1;
+    thread.users += 1;
     await thread.#started;
     return thread;
   }
@@ -118,15 +118,15 @@ export class LogThread implements FileCalls {
   }
 
   #release(): void {
-    this.#users -= 1;
-    if (this.#users > 0) return;
+    this.users -= 1;
+    if (this.users > 0) return;
     this.#end(new Error("its replicas are closed"));
     void this.#worker.terminate();
   }
 
   open(path: string, flags: string | number, done: Done<number>): void {
     this.#call(["open", path, flags], (error, descriptor) => {
-      if (error === null) this.#users += 1;
+      if (error === null) this.users += 1;
       done(error, descriptor);
     });
   }
@@ -196,7 +196,7 @@ export class LogThread implements FileCalls {
   #wake(answered: Answered): void {
     Atomics.add(this.#shared.requests, 0, 1);
     Atomics.notify(this.#shared.requests, 0);
-    this.#users += 1;
+    this.users += 1;
     // As in the pool, only a call in progress keeps the process alive.
     if (this.#calls.push(answered) === 1) this.#port.ref();
   }

@@ -80,16 +80,16 @@ export class Link {
   #queue: Uint8Array[] = [];
   /** Bytes of `#queue[0]` that were already written to the socket. */
   #offset = 0;
-  #queued = 0;
-  #pumpPlanned = false;
-  #writing = false;
-  #progressAt = 0;
+  private queued = 0;
+  private pumpPlanned = false;
+  private writing = false;
+  private progressAt = 0;
   /** Since when every read has ended within a frame, or when that was last reported. Null between frames. */
-  #receivingSince: number | null = null;
+  private receivingSince: number | null = null;
   /** The bytes that have arrived since then. */
   #receivedBytes = 0;
   /** Whether anything was received since the last tick. */
-  #heard = false;
+  private heard = false;
   #silentTicks = 0;
   #dropped = false;
   #lastFrameQueued = false;
@@ -179,7 +179,7 @@ export class Link {
    * the queue could never be sent.
    */
   get isFull(): boolean {
-    return this.#queued >= this.#queueBytes;
+    return this.queued >= this.#queueBytes;
   }
 
   /** Queues a message until the end of this turn. Must not be called while the queue is full. */
@@ -188,34 +188,34 @@ export class Link {
   }
 
   #enqueue(frame: Uint8Array): void {
-    if (this.#queued === 0) this.#progressAt = performance.now();
+    if (this.queued === 0) this.progressAt = performance.now();
     this.#queue.push(frame);
-    this.#queued += costOf(frame);
-    if (this.#pumpPlanned || this.#writing) return;
-    this.#pumpPlanned = true;
+    this.queued += costOf(frame);
+    if (this.pumpPlanned || this.writing) return;
+    this.pumpPlanned = true;
     nextTick(() => {
-      this.#pumpPlanned = false;
+      this.pumpPlanned = false;
       this.#pump();
     });
   }
 
   #pump(): void {
-    if (this.#writing || this.#socket.destroyed) return;
+    if (this.writing || this.#socket.destroyed) return;
     if (this.#queue.length === 0) {
       if (this.#lastFrameQueued) this.#socket.end();
       return;
     }
-    this.#writing = true;
+    this.writing = true;
     const { piece, cost } = this.#takePiece();
     this.#socket.write(piece, () => {
-      this.#writing = false;
-      this.#queued -= cost;
-      this.#progressAt = performance.now();
+      this.writing = false;
+      this.queued -= cost;
+      this.progressAt = performance.now();
       this.#pump();
     });
   }
 
-  /** Returns the bytes of the next write, and the part of `#queued` that it frees. */
+  /** Returns the bytes of the next write, and the part of `queued` that it frees. */
   #takePiece(): { piece: Uint8Array; cost: number } {
     const head = this.#queue[0]!;
     if (head.length >= LONG_FRAME_BYTES) {
@@ -241,7 +241,7 @@ export class Link {
 
   #read(chunk: Uint8Array): void {
     if (this.#dropped) return;
-    this.#heard = true;
+    this.heard = true;
     // A plain Uint8Array, because the core receives parts of it and does not know Buffer.
     this.#parser.push(new Uint8Array(chunk.buffer, chunk.byteOffset, chunk.length));
     while (!this.#dropped) {
@@ -255,29 +255,29 @@ export class Link {
       if (this.hello === null && beginsWithTls(chunk)) this.#events.onTls(this);
       else this.#events.onBadFrame(this, fault);
     } else if (this.#parser.isWithinFrame) this.#noteReceiving(chunk.length);
-    else this.#receivingSince = null;
+    else this.receivingSince = null;
   }
 
   #noteReceiving(bytes: number): void {
     const now = performance.now();
-    if (this.#receivingSince !== null) {
+    if (this.receivingSince !== null) {
       this.#receivedBytes += bytes;
-      const ms = now - this.#receivingSince;
+      const ms = now - this.receivingSince;
       if (ms < PROGRESS_MS) return;
       this.#events.onReceiving(this, { bytes: this.#receivedBytes, ms });
     }
-    this.#receivingSince = now;
+    this.receivingSince = now;
     this.#receivedBytes = 0;
   }
 
   /** The other side says that bytes are arriving, so the link is not stuck, even if no write has ended for long. */
   progressed(): void {
-    this.#progressAt = performance.now();
+    this.progressAt = performance.now();
   }
 
   /** Whether there are bytes to send, but none could be written for `stallMs`. */
   isStuck(now: number, stallMs: number): boolean {
-    return !this.#dropped && this.#queued > 0 && now - this.#progressAt >= stallMs;
+    return !this.#dropped && this.queued > 0 && now - this.progressAt >= stallMs;
   }
 
   /**
@@ -285,8 +285,8 @@ export class Link {
    * instead of time, so that after a suspension the process does not consider its peers dead.
    */
   countSilence(): number {
-    this.#silentTicks = this.#heard ? 0 : this.#silentTicks + 1;
-    this.#heard = false;
+    this.#silentTicks = this.heard ? 0 : this.#silentTicks + 1;
+    this.heard = false;
     return this.#silentTicks;
   }
 

@@ -85,17 +85,17 @@ const NEVER = Number.POSITIVE_INFINITY;
 export class CommandPath implements Timed {
   readonly #ports: CommandPathPorts;
   readonly #listeners = new Set<AppliedListener>();
-  #inbox: Event[] = [];
-  /** Swapped with `#inbox` in every turn. */
-  #emptyInbox: Event[] = [];
-  #isTurnScheduled = false;
+  private inbox: Event[] = [];
+  /** Swapped with `inbox` in every turn. */
+  private emptyInbox: Event[] = [];
+  private isTurnScheduled = false;
   #isSliceScheduled = false;
   #isStopped = false;
   turns = 0;
   /** Outboxes whose records are not synced yet, oldest first. */
   #unsynced: Outbox[] = [];
   /** An outbox without records, to be used again. */
-  #spare: Outbox | null = null;
+  private spare: Outbox | null = null;
   /** The least by which the time of day was ahead of the monotonic clock, since the machine last slept. */
   #wallAhead = Number.POSITIVE_INFINITY;
   /** Created only once, because there are many turns. */
@@ -104,7 +104,7 @@ export class CommandPath implements Timed {
   constructor(ports: CommandPathPorts) {
     this.#ports = ports;
     this.#runTurn = () => {
-      this.#isTurnScheduled = false;
+      this.isTurnScheduled = false;
       this.#guard(() => this.#turn());
     };
   }
@@ -116,20 +116,20 @@ export class CommandPath implements Timed {
   }
 
   post(event: Event): void {
-    this.#inbox.push(event);
+    this.inbox.push(event);
     this.wake();
   }
 
   /** Starts a turn after everything else that is already due. */
   wake(): void {
-    if (this.#isTurnScheduled || this.#isStopped) return;
-    this.#isTurnScheduled = true;
+    if (this.isTurnScheduled || this.#isStopped) return;
+    this.isTurnScheduled = true;
     this.#ports.clock.soon(this.#runTurn);
   }
 
   /** The core's deadline, unless a turn is coming anyway. */
   get deadline(): number {
-    return this.#isTurnScheduled ? NEVER : this.#ports.core.deadline;
+    return this.isTurnScheduled ? NEVER : this.#ports.core.deadline;
   }
 
   elapse(now: number): void {
@@ -139,19 +139,19 @@ export class CommandPath implements Timed {
   /** Nothing is sent or executed after this. */
   stop(): void {
     this.#isStopped = true;
-    this.#inbox = [];
+    this.inbox = [];
     this.#unsynced = [];
   }
 
   #turn(): void {
     const { core, clock, requests } = this.#ports;
-    const events = this.#inbox;
-    this.#inbox = this.#emptyInbox;
-    this.#emptyInbox = events;
+    const events = this.inbox;
+    this.inbox = this.emptyInbox;
+    this.emptyInbox = events;
     this.turns += 1;
-    const outbox = this.#spare ?? new Outbox(this.turns);
+    const outbox = this.spare ?? new Outbox(this.turns);
     outbox.begin(this.turns);
-    this.#spare = null;
+    this.spare = null;
     // Every read of this turn has arrived by now, which a lease relies on (R2).
     const now = clock.now();
     if (this.#hasSlept(now)) core.step({ kind: "slept" }, now, outbox);
@@ -189,7 +189,7 @@ export class CommandPath implements Timed {
     if (outbox.chosen.length > 0) this.#chosen(outbox.chosen);
     const { notices } = outbox;
     for (let i = 0; i < notices.length; i += 1) this.#ports.onNotice(notices[i]!);
-    if (!waits) this.#spare = outbox;
+    if (!waits) this.spare = outbox;
     this.#ports.onStep();
   }
 
@@ -208,7 +208,7 @@ export class CommandPath implements Timed {
       }
     });
     if (this.#isStopped) return;
-    this.#inbox.push({ kind: "synced", turn: proof.turn });
+    this.inbox.push({ kind: "synced", turn: proof.turn });
     // A follower usually needs to know only when it answers the next message. That saves every second turn.
     if (this.#ports.core.awaitsSync) this.wake();
   }

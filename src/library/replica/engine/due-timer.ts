@@ -15,8 +15,8 @@ export class DueTimer {
   readonly #clock: Clock;
   readonly #parts: Timed[];
   /** Infinity if the timer is not set. */
-  #at = NEVER;
-  #handle: unknown = null;
+  private at = NEVER;
+  private handle: unknown = null;
   #isStopped = false;
   /** Created only once, because the timer is set after every turn. */
   readonly #onDue: () => void;
@@ -25,7 +25,7 @@ export class DueTimer {
     this.#clock = clock;
     this.#parts = [...parts];
     this.#onDue = () => {
-      this.#at = NEVER;
+      this.at = NEVER;
       const now = this.#clock.now();
       for (const part of this.#parts) part.elapse(now);
       this.rearm();
@@ -41,10 +41,10 @@ export class DueTimer {
   rearm(): void {
     let at = NEVER;
     for (let i = 0; i < this.#parts.length; i += 1) at = Math.min(at, this.#parts[i]!.deadline);
-    if (this.#isStopped || at >= this.#at) return;
+    if (this.#isStopped || at >= this.at) return;
     this.#cancel();
-    this.#at = at;
-    this.#handle = this.#clock.at(at, this.#onDue);
+    this.at = at;
+    this.handle = this.#clock.at(at, this.#onDue);
   }
 
   stop(): void {
@@ -53,7 +53,7 @@ export class DueTimer {
   }
 
   #cancel(): void {
-    if (this.#at !== NEVER) this.#clock.cancel(this.#handle);
-    this.#at = NEVER;
+    if (this.at !== NEVER) this.#clock.cancel(this.handle);
+    this.at = NEVER;
   }
 }

@@ -23,17 +23,17 @@ export interface DiskWatchPorts {
 export class DiskWatch {
   readonly #ports: DiskWatchPorts;
   /** For how long every check has found the disk slow. */
-  #slowMs = 0;
-  #checkedAt = Number.POSITIVE_INFINITY;
+  private slowMs = 0;
+  private checkedAt = Number.POSITIVE_INFINITY;
   /** The last check before which this process had been paused or busy. */
   #blockedAt = Number.NEGATIVE_INFINITY;
   /** The write that was in progress at the last check, and for how long this process has waited for it while it ran. */
-  #watched: TimedWrite | null = null;
-  #waitedMs = 0;
+  private watched: TimedWrite | null = null;
+  private waitedMs = 0;
   /** The last write that was judged. */
-  #judged: TimedWrite | null = null;
+  private judged: TimedWrite | null = null;
   /** The latest verdict on the disk. */
-  #wasSlow = false;
+  private wasSlow = false;
   #probedAt = Number.NEGATIVE_INFINITY;
   /** What the others had got chosen when a witness last tried its disk. */
   #triedUpTo: Slot = 0;
@@ -44,11 +44,11 @@ export class DiskWatch {
 
   /** For how long the write in progress has been waiting for the disk; 0 if there is none. */
   get waitMs(): number {
-    return this.#watched === this.#ports.log.pace.current ? this.#waitedMs : 0;
+    return this.watched === this.#ports.log.pace.current ? this.waitedMs : 0;
   }
 
   get isSlow(): boolean {
-    return this.#slowMs >= MAX_SLOW * this.#ports.electionMs;
+    return this.slowMs >= MAX_SLOW * this.#ports.electionMs;
   }
 
   /**
@@ -67,12 +67,12 @@ export class DiskWatch {
     const { electionMs, log } = this.#ports;
     const { current, last } = log.pace;
     const elapsedMs = this.#elapsedAt(now);
-    this.#waitedMs = current !== null && current === this.#watched ? this.#waitedMs + elapsedMs : 0;
-    this.#watched = current;
-    const isLate = current !== null && this.#waitedMs > electionMs + current.bytes / SLOWEST_BYTES_PER_MS;
-    if (last !== null && last !== this.#judged) this.#judge(last);
-    const wasSlow = this.#wasSlow;
-    this.#slowMs = wasSlow || isLate ? this.#slowMs + elapsedMs : 0;
+    this.waitedMs = current !== null && current === this.watched ? this.waitedMs + elapsedMs : 0;
+    this.watched = current;
+    const isLate = current !== null && this.waitedMs > electionMs + current.bytes / SLOWEST_BYTES_PER_MS;
+    if (last !== null && last !== this.judged) this.#judge(last);
+    const wasSlow = this.wasSlow;
+    this.slowMs = wasSlow || isLate ? this.slowMs + elapsedMs : 0;
     // An idle cluster writes nothing that could confirm the suspicion or end it.
     if (wasSlow && now >= this.#probedAt + electionMs) this.#probe(now);
   }
@@ -84,8 +84,8 @@ export class DiskWatch {
    */
   #elapsedAt(now: number): number {
     const { heartbeatMs, electionMs } = this.#ports;
-    const gapMs = Math.max(0, now - this.#checkedAt);
-    this.#checkedAt = now;
+    const gapMs = Math.max(0, now - this.checkedAt);
+    this.checkedAt = now;
     if (gapMs <= Math.max(MAX_SYNC * electionMs, 1.25 * heartbeatMs)) return gapMs;
     this.#blockedAt = now;
     return heartbeatMs / 4;
@@ -95,10 +95,10 @@ export class DiskWatch {
     const { beganAt, endedAt, syncs, bytes } = write;
     // A long batch may take longer, so that a busy disk does not count as slow.
     const maxMs = Math.max(1, syncs) * MAX_SYNC * this.#ports.electionMs + bytes / SLOWEST_BYTES_PER_MS;
-    this.#judged = write;
+    this.judged = write;
     // A long write during which this process was blocked says nothing about the disk, so the last verdict stands.
-    if (endedAt - beganAt <= maxMs) this.#wasSlow = false;
-    else if (beganAt >= this.#blockedAt) this.#wasSlow = true;
+    if (endedAt - beganAt <= maxMs) this.wasSlow = false;
+    else if (beganAt >= this.#blockedAt) this.wasSlow = true;
   }
 
   /** Writes the promise again, which is the write that an election needs. A write in progress serves just as well. */

@@ -21,33 +21,33 @@ export interface LagAlarmPorts {
 export class LagAlarm {
   readonly #ports: LagAlarmPorts;
   /** Since when this voter has been far behind, and which slot it had executed then. */
-  #since = NEVER;
+  private since = NEVER;
   #firstSlot: Slot = 0;
-  #isLate = false;
-  #isDeclining = false;
+  private isLate = false;
+  private isDeclining = false;
 
   constructor(ports: LagAlarmPorts) {
     this.#ports = ports;
   }
 
   get alarms(): readonly Words[] {
-    return [...(this.#isLate ? [this.#lateText] : []), ...(this.#isDeclining ? [this.#decliningText] : [])];
+    return [...(this.isLate ? [this.#lateText] : []), ...(this.isDeclining ? [this.#decliningText] : [])];
   }
 
   /** Call this after every turn. */
   check(now: number): void {
     const ports = this.#ports;
     const isDeclining = ports.declinesVotes();
-    if (!isDeclining && !ports.isLagging()) this.#since = NEVER;
-    else if (this.#since === NEVER) {
-      this.#since = now;
+    if (!isDeclining && !ports.isLagging()) this.since = NEVER;
+    else if (this.since === NEVER) {
+      this.since = now;
       this.#firstSlot = ports.appliedUpTo();
     }
-    const isLate = now >= this.#since + MAX_LAG_MS;
-    if (isLate && !this.#isLate) ports.events.onFault(this.#lateText);
-    if (isDeclining && !this.#isDeclining) ports.events.onFault(this.#decliningText);
-    this.#isLate = isLate;
-    this.#isDeclining = isDeclining;
+    const isLate = now >= this.since + MAX_LAG_MS;
+    if (isLate && !this.isLate) ports.events.onFault(this.#lateText);
+    if (isDeclining && !this.isDeclining) ports.events.onFault(this.#decliningText);
+    this.isLate = isLate;
+    this.isDeclining = isDeclining;
   }
 
   get #lateText(): Sentence {

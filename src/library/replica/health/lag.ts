@@ -23,9 +23,9 @@ export class Lag {
   readonly #ports: LagPorts;
   readonly farBehindMs: number;
   /** The slot that is being timed, and since when. Null while nothing is left to execute. */
-  #goal: { readonly slot: Slot; readonly since: number } | null = null;
+  private goal: { readonly slot: Slot; readonly since: number } | null = null;
   /** How long the goal before it took. A replica that has just started has yet to show that it keeps up. */
-  #lastMs = Number.POSITIVE_INFINITY;
+  private lastMs = Number.POSITIVE_INFINITY;
   #isFarBehind = false;
 
   constructor(ports: LagPorts) {
@@ -34,7 +34,7 @@ export class Lag {
   }
 
   get ms(): number {
-    return Math.max(this.#lastMs, this.#goal === null ? 0 : this.#ports.now() - this.#goal.since);
+    return Math.max(this.lastMs, this.goal === null ? 0 : this.#ports.now() - this.goal.since);
   }
 
   /** Null unless this replica is far behind. */
@@ -48,9 +48,9 @@ export class Lag {
       this.#isFarBehind = true;
       return;
     }
-    const goal = this.#goal;
+    const goal = this.goal;
     if (appliedUpTo >= dueUpTo) {
-      this.#goal = null;
+      this.goal = null;
       this.#reached(0);
       return;
     }
@@ -59,12 +59,12 @@ export class Lag {
       this.#isFarBehind ||= now - goal.since >= this.farBehindMs;
       return;
     }
-    this.#goal = { slot: dueUpTo, since: now };
+    this.goal = { slot: dueUpTo, since: now };
     if (goal !== null) this.#reached(now - goal.since);
   }
 
   #reached(ms: number): void {
-    this.#lastMs = ms;
+    this.lastMs = ms;
     if (!this.#isFarBehind || ms > CAUGHT_UP_MS) return;
     this.#isFarBehind = false;
     this.#ports.onCaughtUp();

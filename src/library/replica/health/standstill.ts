@@ -24,17 +24,17 @@ export interface StandstillPorts {
 
 export class Standstill {
   readonly #ports: StandstillPorts;
-  #slot: Slot = 0;
-  /** Since when the slot after `#slot` has been waiting. */
-  #since = NEVER;
-  #isTold = false;
+  private slot: Slot = 0;
+  /** Since when the slot after `slot` has been waiting. */
+  private since = NEVER;
+  private isTold = false;
 
   constructor(ports: StandstillPorts) {
     this.#ports = ports;
   }
 
   get alarms(): readonly Words[] {
-    return this.#isTold ? [this.#text] : [];
+    return this.isTold ? [this.#text] : [];
   }
 
   /** Call this after every turn, and whenever the executor has run. */
@@ -42,23 +42,23 @@ export class Standstill {
     const ports = this.#ports;
     const { appliedUpTo, chosenUpTo } = ports.executor;
     const isWaiting = appliedUpTo < chosenUpTo && !ports.isExplained();
-    if (!isWaiting || appliedUpTo !== this.#slot) {
-      if (this.#isTold && appliedUpTo !== this.#slot)
+    if (!isWaiting || appliedUpTo !== this.slot) {
+      if (this.isTold && appliedUpTo !== this.slot)
         ports.events.onWell(say`this ${REPLICA} executes commands again`);
-      this.#isTold = false;
-      this.#slot = appliedUpTo;
-      this.#since = NEVER;
+      this.isTold = false;
+      this.slot = appliedUpTo;
+      this.since = NEVER;
     }
-    if (!isWaiting || this.#isTold) return;
+    if (!isWaiting || this.isTold) return;
     const now = ports.now();
-    this.#since = Math.min(this.#since, now);
-    if (now < this.#since + STANDSTILL_MS) return;
-    this.#isTold = true;
+    this.since = Math.min(this.since, now);
+    if (now < this.since + STANDSTILL_MS) return;
+    this.isTold = true;
     ports.events.onFault(this.#text);
   }
 
   get #text(): Words {
-    return say`this ${REPLICA} has executed nothing after slot ${this.#slot} for more than ${STANDSTILL_MS / 1000} seconds, so commands and reads wait: ${this.#cause}`;
+    return say`this ${REPLICA} has executed nothing after slot ${this.slot} for more than ${STANDSTILL_MS / 1000} seconds, so commands and reads wait: ${this.#cause}`;
   }
 
   get #cause(): string {

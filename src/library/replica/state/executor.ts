@@ -100,10 +100,10 @@ export interface ExecutorOptions<C, R, Q, A> {
 export class Executor<C, R, Q, A> implements Execution<R> {
   readonly #options: ExecutorOptions<C, R, Q, A>;
   readonly #sizes: ReplicaSizes;
-  /** From `#next` on, the slots after `appliedUpTo`, without gaps. It may end before `chosenUpTo`. */
+  /** From `next` on, the slots after `appliedUpTo`, without gaps. It may end before `chosenUpTo`. */
   #queue: ChosenEntry[] = [];
-  #next = 0;
-  #queuedBytes = 0;
+  private next = 0;
+  private queuedBytes = 0;
   #isReading = false;
   /** Nothing is executed until a commit has begun. */
   isPaused = false;
@@ -119,11 +119,11 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** That digest was begun in a pause, and is given up if the pause ends. */
   #isOfPause = false;
   /** The rest of the slot after `appliedUpTo`, if that has been begun. */
-  #slotSteps: Iterator<unknown, void, number> | null = null;
+  private slotSteps: Iterator<unknown, void, number> | null = null;
   /** The rest of the command in which that slot has paused. */
-  #commandSteps: Iterator<unknown, R> | null = null;
+  private commandSteps: Iterator<unknown, R> | null = null;
   /** How many commands of that slot have had a result. */
-  #results = 0;
+  private results = 0;
   /** The replies of that slot. They are held, because a caller may rely on `appliedUpTo` to cover its command. */
   readonly #held: Reply<R>[] = [];
   /** Called when that slot ends. */
@@ -174,7 +174,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   /** Whether `run` would do something now. A slot that has been begun is finished, whatever else waits. */
   get canRun(): boolean {
     if (this.isInSlot) return true;
-    return !this.#isHeldUp && (this.isDigesting || this.#next < this.#queue.length);
+    return !this.#isHeldUp && (this.isDigesting || this.next < this.#queue.length);
   }
 
   get #isHeldUp(): boolean {
@@ -184,12 +184,12 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   /** Whether a part of the slot after `appliedUpTo` has been executed, so that the state belongs to no slot. */
   get isInSlot(): boolean {
-    return this.#slotSteps !== null;
+    return this.slotSteps !== null;
   }
 
   /** Whether that slot has paused within a command, and not between two. */
   get isInCommand(): boolean {
-    return this.#commandSteps !== null;
+    return this.commandSteps !== null;
   }
 
   get begunUpTo(): Slot {
@@ -245,7 +245,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
       // A snapshot may have been installed of which the core does not know yet.
       if (entry.slot <= this.appliedUpTo) continue;
       assert(entry.slot === this.chosenUpTo + 1, "chosen values come in slot order, without gaps (L3)");
-      const follows = entry.slot === this.appliedUpTo + 1 + this.#queue.length - this.#next;
+      const follows = entry.slot === this.appliedUpTo + 1 + this.#queue.length - this.next;
       this.chosenUpTo = entry.slot;
       if (follows && (this.#hasRoom || this.#isOnlyHere(entry.slot))) this.#push(entry);
     }
@@ -257,7 +257,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
   }
 
   get #hasRoom(): boolean {
-    return this.#queuedBytes < this.#sizes.queuedBytes;
+    return this.queuedBytes < this.#sizes.queuedBytes;
   }
 
   #isOnlyHere(slot: Slot): boolean {
@@ -269,24 +269,24 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     let now = this.#options.now();
     const until = now + SLICE_MS;
     while (this.canRun) {
-      if (this.#slotSteps !== null) {
+      if (this.slotSteps !== null) {
         // The run ends with the slot. Otherwise a busy replica would always be within one, and never save its state.
-        if (this.#slotSteps.next(now).done === true) this.#endWaiting();
+        if (this.slotSteps.next(now).done === true) this.#endWaiting();
         break;
       }
-      if (this.#isOfPause && this.#next < this.#queue.length) this.#abandonDigest();
+      if (this.#isOfPause && this.next < this.#queue.length) this.#abandonDigest();
       if (this.#steps !== null) this.#digest(this.#steps);
       else {
-        this.#slotSteps = this.#apply(this.#queue[this.#next]!, now);
-        if (this.#slotSteps.next().done !== true) break;
+        this.slotSteps = this.#apply(this.#queue[this.next]!, now);
+        if (this.slotSteps.next().done !== true) break;
       }
       now = this.#options.now();
       if (now >= until) break;
     }
-    if (this.#next === this.#queue.length) empty(this.#queue);
-    else if (this.#next > 4096) this.#queue.splice(0, this.#next);
+    if (this.next === this.#queue.length) empty(this.#queue);
+    else if (this.next > 4096) this.#queue.splice(0, this.next);
     else return;
-    this.#next = 0;
+    this.next = 0;
   }
 
   /** The machine has got the state after `slot` from a snapshot. */
@@ -294,9 +294,9 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     assert(!this.isInSlot, "the state is not replaced within a slot");
     const isNewer = slot > this.appliedUpTo || (this.isFenced && slot === this.appliedUpTo);
     assert(isNewer, "a snapshot is void at or below what is executed (A5)");
-    while (this.#next < this.#queue.length && this.#queue[this.#next]!.slot <= slot) {
-      this.#queuedBytes -= this.#queue[this.#next]!.value.length;
-      this.#next += 1;
+    while (this.next < this.#queue.length && this.#queue[this.next]!.slot <= slot) {
+      this.queuedBytes -= this.#queue[this.next]!.value.length;
+      this.next += 1;
     }
     this.appliedUpTo = slot;
     this.chosenUpTo = Math.max(this.chosenUpTo, slot);
@@ -387,7 +387,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
       !this.#isReading &&
       !this.isReplacing &&
       !this.isFenced &&
-      this.#next === this.#queue.length &&
+      this.next === this.#queue.length &&
       this.appliedUpTo < this.chosenUpTo
     );
   }
@@ -408,7 +408,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
 
   #push(entry: ChosenEntry): void {
     this.#queue.push(entry);
-    this.#queuedBytes += entry.value.length;
+    this.queuedBytes += entry.value.length;
   }
 
   /** The entry stays at the front of the queue until it is done. After each pause, `next` must be given the time. */
@@ -416,7 +416,7 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     assert(entry.slot === this.appliedUpTo + 1, "values are executed in slot order (L3)");
     const commands = commandsOf(entry.value);
     this.history?.add(entry, commands);
-    this.#results = 0;
+    this.results = 0;
     const { now } = this.#options;
     let sliceAt = begunAt;
     let stepAt = begunAt;
@@ -449,9 +449,9 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     }
     this.appliedUpTo = entry.slot;
     this.executedBytes += entry.value.length;
-    this.#next += 1;
-    this.#queuedBytes -= entry.value.length;
-    this.#slotSteps = null;
+    this.next += 1;
+    this.queuedBytes -= entry.value.length;
+    this.slotSteps = null;
     this.#sendReplies(stepAt);
     if (this.#digesting.isDue(entry.slot)) this.#digest(this.#beginDigest(false));
   }
@@ -487,12 +487,12 @@ export class Executor<C, R, Q, A> implements Execution<R> {
     try {
       if (machine.applyInSteps === undefined) result = machine.apply(this.#decode(command), slot);
       else {
-        const steps = this.#commandSteps ?? machine.applyInSteps(this.#decode(command), slot);
-        this.#commandSteps = null;
+        const steps = this.commandSteps ?? machine.applyInSteps(this.#decode(command), slot);
+        this.commandSteps = null;
         const step = steps.next();
         if (isPromise(step)) throw new TypeError(APPLY_IS_ASYNC);
         if (step.done !== true) {
-          this.#commandSteps = steps;
+          this.commandSteps = steps;
           return false;
         }
         result = step.value;
@@ -506,8 +506,8 @@ export class Executor<C, R, Q, A> implements Execution<R> {
       return true;
     }
     if (isOwn) this.#held.push({ kind: "result", number, result: owns ? result : copyOf(result) });
-    this.listener?.executed(slot, this.#results, command.payload.slice(), copyOf(result));
-    this.#results += 1;
+    this.listener?.executed(slot, this.results, command.payload.slice(), copyOf(result));
+    this.results += 1;
     return true;
   }
 

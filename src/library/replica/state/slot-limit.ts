@@ -7,8 +7,8 @@ const SLOT_MS = 50;
 export class SlotLimit {
   readonly #most: number;
   /** The sample: the commands since the last estimate, and the time that they have taken. */
-  #sampleCommands = 0;
-  #sampleMs = 0;
+  private sampleCommands = 0;
+  private sampleMs = 0;
   /** From 1 to `most`. */
   commands: number;
 
@@ -19,14 +19,14 @@ export class SlotLimit {
 
   /** A command has taken `ms`, in all of its steps. */
   add(ms: number): void {
-    this.#sampleCommands += 1;
-    this.#sampleMs += ms;
-    const isTooLong = this.#sampleMs > SLOT_MS;
-    if (isTooLong) this.commands = Math.max(1, Math.floor((this.#sampleCommands * SLOT_MS) / this.#sampleMs));
+    this.sampleCommands += 1;
+    this.sampleMs += ms;
+    const isTooLong = this.sampleMs > SLOT_MS;
+    if (isTooLong) this.commands = Math.max(1, Math.floor((this.sampleCommands * SLOT_MS) / this.sampleMs));
     // The limit rises before the sample is complete, so that one pause of the process costs only a few rounds.
-    else if (this.#sampleCommands > this.commands) this.commands = this.#sampleCommands;
-    if (!isTooLong && this.#sampleCommands < this.#most) return;
-    this.#sampleCommands = 0;
-    this.#sampleMs = 0;
+    else if (this.sampleCommands > this.commands) this.commands = this.sampleCommands;
+    if (!isTooLong && this.sampleCommands < this.#most) return;
+    this.sampleCommands = 0;
+    this.sampleMs = 0;
   }
 }

@@ -70,7 +70,7 @@ export class ClusterClock {
   #correctionMs = 0;
   #hasMajority = false;
   /** The latest time that the state has had since the last call of `now`. */
-  #stateTime = 0;
+  private stateTime = 0;
   #isKnown = false;
   /** Null unless it has been started and not stopped. */
   #stopComparing: (() => void) | null = null;
@@ -98,8 +98,8 @@ export class ClusterClock {
   now(): number {
     const { clock, stateTime } = this.#ports;
     const wall = clock.wallNow();
-    const wasReset = stateTime() < this.#stateTime;
-    this.#stateTime = stateTime();
+    const wasReset = stateTime() < this.stateTime;
+    this.stateTime = stateTime();
     if (wasReset) this.startOver();
     else if (hasJumped(wall - clock.now(), this.#own)) this.askAll();
     return wall + this.#correctionMs;
@@ -107,7 +107,7 @@ export class ClusterClock {
 
   /** Without this, `now` would miss a time that has gone ahead and been reset between two of its calls. */
   onExecuted(): void {
-    this.#stateTime = Math.max(this.#stateTime, this.#ports.stateTime());
+    this.stateTime = Math.max(this.stateTime, this.#ports.stateTime());
   }
 
   /** What `now` adds to the own time of day. */

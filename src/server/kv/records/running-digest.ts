@@ -21,21 +21,21 @@ const TAG_SESSION = 0x73657373;
 const TAG_LIMITS = 0x6c696d69;
 
 export class RunningDigest {
-  #a: number;
-  #b: number;
+  private a: number;
+  private b: number;
 
   constructor({ a, b }: DigestLanes) {
-    this.#a = a | 0;
-    this.#b = b | 0;
+    this.a = a | 0;
+    this.b = b | 0;
   }
 
   get lanes(): DigestLanes {
-    return { a: this.#a >>> 0, b: this.#b >>> 0 };
+    return { a: this.a >>> 0, b: this.b >>> 0 };
   }
 
   /** 53 bits. */
   get value(): number {
-    return (finish(this.#a) % 2 ** 21) * 2 ** 32 + finish(this.#b);
+    return (finish(this.a) % 2 ** 21) * 2 ** 32 + finish(this.b);
   }
 
   /** Uses the record's seal, which is a checksum over its key, value, revisions and place. */
@@ -109,10 +109,10 @@ export class RunningDigest {
   }
 
   #mix(word: number): void {
-    const a = Math.imul(this.#a ^ word, 0x85ebca6b);
-    this.#a = (a ^ (a >>> 15)) | 0;
-    const b = Math.imul((this.#b << 13) | (this.#b >>> 19), 0xc2b2ae35) + Math.imul(word, 0x9e3779b1);
-    this.#b = (b ^ (b >>> 16)) | 0;
+    const a = Math.imul(this.a ^ word, 0x85ebca6b);
+    this.a = (a ^ (a >>> 15)) | 0;
+    const b = Math.imul((this.b << 13) | (this.b >>> 19), 0xc2b2ae35) + Math.imul(word, 0x9e3779b1);
+    this.b = (b ^ (b >>> 16)) | 0;
   }
 }
 

@@ -43,10 +43,10 @@ export class MvccStore {
   /** Number of records added to the index one by one, while it was loaded and since. */
   indexed: number;
   /** Number of parts that the change in progress has so far. */
-  #parts = 0;
-  #isChanging = false;
+  private parts = 0;
+  private isChanging = false;
   /** `index.live` when the change in progress began. */
-  #liveBefore = 0;
+  private liveBefore = 0;
 
   constructor(
     records: RecordStore,
@@ -73,26 +73,26 @@ export class MvccStore {
 
   /** Number of keys at `revision`. */
   get liveKeys(): number {
-    return this.#isChanging ? this.#liveBefore : this.index.live;
+    return this.isChanging ? this.liveBefore : this.index.live;
   }
 
   /** The revision that the change in progress sees, including what it has done so far. */
   get readRevision(): number {
-    return this.#parts > 0 ? this.revision + 1 : this.revision;
+    return this.parts > 0 ? this.revision + 1 : this.revision;
   }
 
   beginChange(): void {
-    assert(!this.#isChanging, "only one change at a time");
-    this.#isChanging = true;
-    this.#liveBefore = this.index.live;
+    assert(!this.isChanging, "only one change at a time");
+    this.isChanging = true;
+    this.liveBefore = this.index.live;
   }
 
   /** A change that changed nothing does not take a revision. */
   endChange(): void {
-    assert(this.#isChanging, "a change is in progress");
-    this.#isChanging = false;
-    if (this.#parts > 0) this.revision += 1;
-    this.#parts = 0;
+    assert(this.isChanging, "a change is in progress");
+    this.isChanging = false;
+    if (this.parts > 0) this.revision += 1;
+    this.parts = 0;
   }
 
   /** Returns why a read at `revision` is refused, or null if it is allowed. 0 or less means the newest revision. */
@@ -126,9 +126,9 @@ export class MvccStore {
 
   /** Adds a put to the change in progress. Returns its main revision. */
   put(key: Uint8Array, value: Uint8Array, lease: bigint): number {
-    assert(this.#isChanging, "a put is part of a change");
+    assert(this.isChanging, "a put is part of a change");
     const main = this.revision + 1;
-    const sub = this.#parts;
+    const sub = this.parts;
     const name = latin1OfBytes(key);
     const id = this.index.put(name, main, sub);
     this.index.setValueLength(id, value.length);
@@ -142,9 +142,9 @@ export class MvccStore {
 
   /** Adds a change of another store, which may have compacted the earlier ones of its key. Version 0 is a deletion. */
   copy({ key, createRevision, version, lease, value }: KeyValue): void {
-    assert(this.#isChanging, "a copy is part of a change");
+    assert(this.isChanging, "a copy is part of a change");
     const main = this.revision + 1;
-    const sub = this.#parts;
+    const sub = this.parts;
     const name = latin1OfBytes(key);
     if (version === 0) {
       this.leases.detach(this.index.find(name));
@@ -161,18 +161,18 @@ export class MvccStore {
 
   /** Adds the deletion of a key that exists to the change in progress. `id` is its entry in the index. */
   delete(key: string, id: number): void {
-    assert(this.#isChanging, "a delete is part of a change");
+    assert(this.isChanging, "a delete is part of a change");
     this.leases.detach(id);
-    this.index.delete(key, id, this.revision + 1, this.#parts);
+    this.index.delete(key, id, this.revision + 1, this.parts);
     this.#appendTombstone([key]);
   }
 
   /** The same for keys whose leases end, with one record for all. */
   deleteLeased(keys: readonly string[], ids: readonly number[]): void {
-    assert(this.#isChanging, "a delete is part of a change");
+    assert(this.isChanging, "a delete is part of a change");
     for (let i = 0; i < keys.length; i += 1) {
       this.leases.release(ids[i]!);
-      this.index.delete(keys[i]!, ids[i]!, this.revision + 1, this.#parts);
+      this.index.delete(keys[i]!, ids[i]!, this.revision + 1, this.parts);
     }
     this.#appendTombstone(keys);
   }
@@ -180,7 +180,7 @@ export class MvccStore {
   /** The index already has these deletions, at the revision of the next part. */
   #appendTombstone(keys: readonly string[]): void {
     const main = this.revision + 1;
-    const sub = this.#parts;
+    const sub = this.parts;
     for (const key of keys) this.limits.add(key.length);
     this.#append(main, sub, encodeTombstone(this.#blocks, main, sub, keys));
   }
@@ -189,7 +189,7 @@ export class MvccStore {
     this.overlay.append(main, sub, sealed);
     this.digest.record(sealed);
     this.indexed += 1;
-    this.#parts += 1;
+    this.parts += 1;
   }
 
   /** No lease with this id may exist. */
@@ -258,7 +258,7 @@ export class MvccStore {
 
   /** Goes on after `revision`. The same command must compact what it skips. */
   skipTo(revision: number): void {
-    assert(!this.#isChanging, "revisions are skipped between two changes");
+    assert(!this.isChanging, "revisions are skipped between two changes");
     this.revision = revision;
     this.overlay.skipTo(revision + 1);
   }
