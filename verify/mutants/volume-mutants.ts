@@ -141,6 +141,22 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     caughtBy: ofOwners("leavesAlone", "bad-link"),
   },
   {
+    name: "volume queued answer",
+    what: "M7: a standby misses an owner whose answer is queued behind a large commit",
+    file: "src/volume/ownership/owner-watch.ts",
+    find: "return !isAnswerQueued || ",
+    replace: "return true || ",
+    caughtBy: ofOwners("leavesAlone", "thin-onset"),
+  },
+  {
+    name: "volume endless excuse",
+    what: "M7: a stuck owner is not missed for as long as its replica keeps the link busy",
+    file: "src/volume/ownership/owner-watch.ts",
+    find: " || clock.now() >= silentSince + settings.failoverTimeoutMs",
+    replace: "",
+    caughtBy: ofOwners("failsOver", "thin-stuck"),
+  },
+  {
     name: "volume no successor",
     what: "M7: a release forgets its successor",
     file: TERM_STATE,

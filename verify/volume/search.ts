@@ -69,6 +69,8 @@ export const search: Search = {
     "thin-lag": { isSupervised: true, lastTrial: "thinLag" },
     "thin-copy": { isSupervised: true, lastTrial: "thinCopy" },
     "thin-upload": { isSupervised: true, lastTrial: "thinUpload", isOwnerThin: true, hasHealthCheck: true },
+    "thin-onset": { isSupervised: true, lastTrial: "thinOnset" },
+    "thin-stuck": { isSupervised: true, lastTrial: "thinStuck" },
     "thin-loss": { isSupervised: true, lastTrial: "thinLoss" },
     "thin-cut": { isSupervised: true, lastTrial: "thinCut", lagsAtCut: true },
     "thin-swap": { isSupervised: true, lastTrial: "thinSwap" },

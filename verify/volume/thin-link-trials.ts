@@ -4,11 +4,12 @@
 // While that machine lags or copies, a dead owner must be replaced in the usual time, and no firewall may be blamed. An
 // upload must end no term, even through the owner's own thin link or if the standby server dies. A cut between the two
 // servers must move the command at most once, and a server that returns must find the writes that only the third
-// machine has.
+// machine has. A busy link excuses the owner's silence, but not for ever.
 import assert from "node:assert/strict";
 import type { LogPosition } from "../../src/paxos/terms/health.js";
 import { FORGET_MS } from "../../src/volume/files/batch-limit.js";
-import type { FlawedMachines, Supervised } from "./flawed-machines.js";
+import { EpochLost } from "../../src/volume/store/tenure.js";
+import { type FlawedMachines, type Supervised, TIMEOUT_MS } from "./flawed-machines.js";
 import { type TwoServers, withNeverOwner } from "./never-own-trials.js";
 import { UPLOAD_BYTES, UPLOAD_WRITE_BYTES } from "./program.js";
 
@@ -24,6 +25,10 @@ const LARGE_BATCH_BYTES = 192 << 10;
 const MEDIUM_BATCH_BYTES = 64 << 10;
 /** With these rates, all that the leader may have on the link takes three seconds, as it really does at 5 Mbit/s. */
 const LOSS_BYTES_PER_MS = [170, 200];
+/** With these rates, a medium batch takes about a second. After an election (E8), it crosses the link again. */
+const ONSET_BYTES_PER_MS = [130, 150, 170];
+/** From the end of the longest excuse for a silence (M7) to the takeover, with round trips on a busy link. */
+const CLAIM_MS = 3000;
 /** Many times a failover, so that servers which take the volume from each other show that. */
 const CUT_MS = 40_000;
 /** For a copy of the whole volume, and a failover. */
@@ -34,7 +39,16 @@ const STEADY_SHARES = [0.15, 0.3];
 /** For so long the leader sends a voter values before it notices that the voter is far behind, with a margin. */
 const NOTICE_MS = 6000;
 
-type ThinTrial = "thinRestart" | "thinLag" | "thinCopy" | "thinUpload" | "thinLoss" | "thinCut" | "thinSwap";
+type ThinTrial =
+  | "thinRestart"
+  | "thinLag"
+  | "thinCopy"
+  | "thinUpload"
+  | "thinOnset"
+  | "thinStuck"
+  | "thinLoss"
+  | "thinCut"
+  | "thinSwap";
 
 export class ThinLinkTrials {
   readonly #run: Supervised;
@@ -118,6 +132,50 @@ export class ThinLinkTrials {
       await world.sleep(FORGET_MS + 1000);
       await this.#upload(UPLOAD_BYTES / 2, () => this.#checkTerm());
       if (isOwnerThin) reach("an owner behind a thin link stores an upload");
+    },
+
+    /**
+     * The batches have grown on good links, so the owner's answers to the standbys are queued behind a large one. That
+     * may even outlast the lease, which is never extended (M10). But no standby may end the term before.
+     */
+    thinOnset: async () => {
+      const { stage, commands, supervisorOn } = this.#run;
+      const { world, dice, reach } = stage;
+      await this.#machines.restartForThinLinks(MEDIUM_BATCH_BYTES);
+      if (dice.decide("hasNeverOwner", 0.5)) await withNeverOwner(this.#run, this.#machines);
+      const [owner] = await this.#machines.settle();
+      const { signal } = supervisorOn(owner).term!;
+      commands.upload = { leftBytes: Number.POSITIVE_INFINITY, pauseMs: 0.5 };
+      await world.sleep(dice.pick([100, 300, 1000]));
+      const areAllThin = dice.decide("areAllThin", 0.5);
+      const bytesPerMs = dice.pick(areAllThin ? UPLOAD_BYTES_PER_MS : ONSET_BYTES_PER_MS);
+      for (const machine of areAllThin ? world.ids : [owner]) this.#thin(machine, bytesPerMs);
+      await world.sleep(3 * TIMEOUT_MS);
+      assert.ok(
+        !(signal.reason instanceof EpochLost),
+        "leavesAlone: a standby takes over from an owner whose answers are only queued",
+      );
+      if (!signal.aborted) reach("an upload goes on after the owner's links have become thin");
+      world.heal();
+      await this.#upload(UPLOAD_WRITE_BYTES);
+    },
+
+    /** The owner's replica goes on sending the upload to the third machine, whose word the takeover needs. */
+    thinStuck: async () => {
+      const { stage, commands } = this.#run;
+      const { world, dice, hosts, reach } = stage;
+      const { owner, server, third } = await this.#setUp(SMALL_BATCH_BYTES);
+      this.#thin(third, dice.pick(COPY_BYTES_PER_MS));
+      await this.#upload(UPLOAD_BYTES);
+      const unblock = await hosts.get(owner)!.thread.block();
+      await stage.until(
+        () => commands.owners.includes(server),
+        TIMEOUT_MS + CLAIM_MS,
+        "failsOver: a busy link keeps a stuck owner from being replaced",
+      );
+      unblock();
+      if (world.life(third).replica.appliedUpTo < world.life(owner).replica.appliedUpTo)
+        reach("a stuck owner is replaced while it sends an upload to a standby");
     },
 
     /** The batches have grown on the link between the servers, and the third machine has yet to fetch them. */

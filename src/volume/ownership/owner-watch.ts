@@ -29,6 +29,10 @@ export class OwnerWatch {
   #owner: number | null = null;
   /** When that member got the question that it has not answered yet. It cannot be blamed for the time before. */
   #askedOwnerAt = Number.NEGATIVE_INFINITY;
+  /** The member whose last answer was a yes. Unlike `#owner`, it stays while that member is silent. */
+  #lastOwner: number | null = null;
+  /** When a slow message to or from that member was last known to make progress. */
+  #carriedAt = Number.NEGATIVE_INFINITY;
   /** It is called when `owner` has become null. */
   onDoubt = (): void => {};
   readonly stop: () => void;
@@ -42,7 +46,10 @@ export class OwnerWatch {
         this.noteOwner();
         return CALM_ASK_MS;
       }
-      if (ports.clock.now() > this.#heardAt + CALM_ASK_MS + ASK_MS) this.doubt();
+      if (ports.clock.now() > this.#heardAt + CALM_ASK_MS + ASK_MS) {
+        this.doubt();
+        this.#checkLink().catch(onBroken);
+      }
       const asked = this.#owner === null ? ports.peers.members().map(({ id }) => id) : [this.#owner];
       for (const id of asked) this.#ask(id).catch(onBroken);
       return this.#owner === null ? ASK_MS : CALM_ASK_MS;
@@ -83,12 +90,24 @@ export class OwnerWatch {
     return this.#missesOwner && 2 * missing.length > voters.length;
   }
 
+  /**
+   * On a thin link, the answer may be queued behind a large commit, so the owner is not silent while that link is
+   * carrying. That excuse ends after one timeout, because the replica of a stuck supervisor can keep a link busy too.
+   */
   get #missesOwner(): boolean {
     const { clock, settings } = this.#ports;
+    const silenceMs = Math.max(SILENCE_MS, settings.failoverTimeoutMs / SILENCES_PER_TIMEOUT);
     const silentSince = Math.max(this.#heardAt, this.#askedOwnerAt - ASK_MS);
-    return (
-      clock.now() >= silentSince + Math.max(SILENCE_MS, settings.failoverTimeoutMs / SILENCES_PER_TIMEOUT)
-    );
+    if (clock.now() < silentSince + silenceMs) return false;
+    const isAnswerQueued = this.#lastOwner !== null && clock.now() < this.#carriedAt + silenceMs;
+    return !isAnswerQueued || clock.now() >= silentSince + settings.failoverTimeoutMs;
+  }
+
+  async #checkLink(): Promise<void> {
+    const { clock, peers } = this.#ports;
+    if (this.#lastOwner === null) return;
+    const now = clock.now();
+    this.#carriedAt = now - (await peers.msSinceCarrying(this.#lastOwner));
   }
 
   async #ask(member: number): Promise<void> {
@@ -103,7 +122,11 @@ export class OwnerWatch {
     if (answer === "isOwner") {
       this.noteOwner();
       this.#owner = member;
-    } else if (member === this.#owner) this.doubt();
+      this.#lastOwner = member;
+    } else if (member === this.#lastOwner) {
+      if (answer !== null) this.#lastOwner = null;
+      this.doubt();
+    }
     if (answer === "missesOwner") this.#missedAt.set(member, clock.now());
     else this.#missedAt.delete(member);
   }

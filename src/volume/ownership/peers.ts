@@ -73,9 +73,14 @@ export class Peers {
     return this.#database.status().connected.includes(member);
   }
 
+  /** The time since a slow message to or from that member has last made progress. It is infinite if none has. */
+  msSinceCarrying(member: number): Promise<number> {
+    return this.#database.msSinceCarrying(member);
+  }
+
   /** Whether the link to that member has lately been busy with a slow message. */
   async isLinkBusy(member: number): Promise<boolean> {
-    return (await this.#database.msSinceCarrying(member)) <= QUIET_LINK_MS;
+    return (await this.msSinceCarrying(member)) <= QUIET_LINK_MS;
   }
 
   /** Whether every member has a release with this feature, and can no longer go back (V7). */
