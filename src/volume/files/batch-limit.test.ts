@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { Batch } from "../store/batch.js";
 import { BatchLimit } from "./batch-limit.js";
+import { VOLUME_SIZES } from "./sizes.js";
 
 const MAX_BYTES = 768 << 10;
 const MIN_BYTES = MAX_BYTES / 32;
@@ -23,11 +24,11 @@ function limitsOn(
   });
 }
 
-test("batches begin small, and five commits on a fast link lift the limit, near or far", () => {
+test("batches begin small, and six commits on a fast link lift the limit, near or far", () => {
   for (const roundTripMs of [0.2, 40]) {
     const limit = new BatchLimit(MAX_BYTES);
     assert.equal(limit.bytesAt(0), MIN_BYTES);
-    assert.equal(limitsOn(limit, { bytesPerMs: 50_000, roundTripMs }, 5).at(-1), MAX_BYTES);
+    assert.equal(limitsOn(limit, { bytesPerMs: 50_000, roundTripMs }, 6).at(-1), MAX_BYTES);
   }
 });
 
@@ -51,6 +52,18 @@ test("a small commit that passes a traffic shaper in one burst does not lift the
   const limit = new BatchLimit(MAX_BYTES);
   limit.noteCommit({ bytes: 4096, cutBytes: 0 }, 0, 1);
   assert.equal(limit.bytesAt(1), MIN_BYTES);
+});
+
+test("a batch of large writes, whose last step exceeds the limit, at most doubles from one commit to the next", () => {
+  const { writeStepBytes } = VOLUME_SIZES;
+  const inodeBytes = 256;
+  const limit = new BatchLimit(MAX_BYTES);
+  const stepCounts = Array.from({ length: 5 }, (_, now) => {
+    const steps = Math.ceil((limit.bytesAt(now) - inodeBytes) / writeStepBytes);
+    limit.noteCommit({ bytes: steps * writeStepBytes + inodeBytes, cutBytes: 0 }, now, now + 1);
+    return steps;
+  });
+  assert.deepEqual(stepCounts, [1, 2, 4, 8, 12]);
 });
 
 test("the quick deletion of a large file does not lift the limit", () => {

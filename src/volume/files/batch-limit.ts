@@ -6,8 +6,11 @@ import type { Batch } from "../store/batch.js";
 const COMMIT_MS = 500;
 /** The share of the maximum with which batches begin, and below which they do not shrink. */
 const MIN_SHARE = 1 / 32;
-/** A traffic shaper lets a short burst through at full speed, so a small commit says little about a large one. */
-const MAX_GROWTH = 2;
+/**
+ * A traffic shaper lets a short burst through at full speed, so a small commit says little about a large one. The factor
+ * is just under two, because a batch with any room left takes a further step of a write: at two, three would follow one.
+ */
+const MAX_GROWTH = 1.9;
 /** A measurement holds for so long. Afterwards a server may be gone, and commits may need a thinner link. */
 export const FORGET_MS = 10_000;
 
