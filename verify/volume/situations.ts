@@ -65,7 +65,7 @@ export const VOLUME_SITUATIONS = [
   "an upload goes on through a thin link after the standby server has died",
   "an owner behind a thin link stores an upload",
   "an upload goes on after the owner's links have become thin",
-  "a stuck owner is replaced while it sends an upload to a standby",
+  "a stuck owner is replaced although a busy link has excused its silence",
   "the command works on while the two servers are cut off from each other",
   "a server gets the last writes from the third machine",
 ] as const;

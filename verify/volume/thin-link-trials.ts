@@ -4,7 +4,8 @@
 // While that machine lags or copies, a dead owner must be replaced in the usual time, and no firewall may be blamed. An
 // upload must end no term, even through the owner's own thin link or if the standby server dies. A cut between the two
 // servers must move the command at most once, and a server that returns must find the writes that only the third
-// machine has. A busy link excuses the owner's silence, but not for ever.
+// machine has. Links that become thin during an upload may cost the lease, but no standby may take over before that.
+// A stuck owner must be replaced even while its link stays busy.
 import assert from "node:assert/strict";
 import type { LogPosition } from "../../src/paxos/terms/health.js";
 import { FORGET_MS } from "../../src/volume/files/batch-limit.js";
@@ -150,11 +151,13 @@ export class ThinLinkTrials {
       const areAllThin = dice.decide("areAllThin", 0.5);
       const bytesPerMs = dice.pick(areAllThin ? UPLOAD_BYTES_PER_MS : ONSET_BYTES_PER_MS);
       for (const machine of areAllThin ? world.ids : [owner]) this.#thin(machine, bytesPerMs);
-      await world.sleep(3 * TIMEOUT_MS);
-      assert.ok(
-        !(signal.reason instanceof EpochLost),
-        "leavesAlone: a standby takes over from an owner whose answers are only queued",
-      );
+      for (let waitedMs = 0; waitedMs < 3 * TIMEOUT_MS; waitedMs += LOOK_MS) {
+        await world.sleep(LOOK_MS);
+        assert.ok(
+          signal.aborted ? !(signal.reason instanceof EpochLost) : commands.owners.length === 0,
+          "leavesAlone: a standby takes over from an owner whose answers are only queued",
+        );
+      }
       if (!signal.aborted) reach("an upload goes on after the owner's links have become thin");
       world.heal();
       await this.#upload(UPLOAD_WRITE_BYTES);
@@ -168,14 +171,15 @@ export class ThinLinkTrials {
       this.#thin(third, dice.pick(COPY_BYTES_PER_MS));
       await this.#upload(UPLOAD_BYTES);
       const unblock = await hosts.get(owner)!.thread.block();
+      const stuckAt = world.time.now();
       await stage.until(
         () => commands.owners.includes(server),
         TIMEOUT_MS + CLAIM_MS,
         "failsOver: a busy link keeps a stuck owner from being replaced",
       );
       unblock();
-      if (world.life(third).replica.appliedUpTo < world.life(owner).replica.appliedUpTo)
-        reach("a stuck owner is replaced while it sends an upload to a standby");
+      if (world.time.now() >= stuckAt + TIMEOUT_MS)
+        reach("a stuck owner is replaced although a busy link has excused its silence");
     },
 
     /** The batches have grown on the link between the servers, and the third machine has yet to fetch them. */

@@ -6,21 +6,21 @@ import type { Batch } from "../store/batch.js";
 const COMMIT_MS = 500;
 /** The share of the maximum with which batches begin, and below which they do not shrink. */
 const MIN_SHARE = 1 / 32;
-/**
- * A traffic shaper lets a short burst through at full speed, so a small commit says little about a large one. The factor
- * is just under two, because a batch with any room left takes a further step of a write: at two, three would follow one.
- */
-const MAX_GROWTH = 1.9;
+/** A traffic shaper lets a short burst through at full speed, so a small commit says little about a large one. */
+const MAX_GROWTH = 2;
 /** A measurement holds for so long. Afterwards a server may be gone, and commits may need a thinner link. */
 export const FORGET_MS = 10_000;
 
 export class BatchLimit {
   readonly #maxBytes: number;
+  readonly #stepBytes: number;
   #measuredBytes = 0;
   #measuredAt = Number.NEGATIVE_INFINITY;
 
-  constructor(maxBytes: number) {
+  /** `stepBytes` is the size of the steps in which a large write is made. */
+  constructor(maxBytes: number, stepBytes: number) {
     this.#maxBytes = maxBytes;
+    this.#stepBytes = stepBytes;
   }
 
   bytesAt(now: number): number {
@@ -32,10 +32,16 @@ export class BatchLimit {
     const ms = Math.max(1, now - sentAt);
     // Deleted chunks do not travel, so they say nothing about the link.
     const sentBytes = bytes - cutBytes;
-    const measuredBytes = Math.min(this.#maxBytes, sentBytes * Math.min(MAX_GROWTH, COMMIT_MS / ms));
+    const allowedBytes = this.#inWholeSteps(sentBytes * Math.min(MAX_GROWTH, COMMIT_MS / ms));
+    const measuredBytes = Math.min(this.#maxBytes, allowedBytes);
     // A small commit is mostly a round trip, so only a slow one shows that the limit is too high.
     if (ms <= COMMIT_MS && measuredBytes < this.bytesAt(now)) return;
     this.#measuredBytes = measuredBytes;
     this.#measuredAt = now;
+  }
+
+  /** A batch with any room left takes a whole further step, so a limit just above two steps would admit three. */
+  #inWholeSteps(bytes: number): number {
+    return bytes < this.#stepBytes ? bytes : Math.round(bytes / this.#stepBytes) * this.#stepBytes;
   }
 }

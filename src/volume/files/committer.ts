@@ -54,7 +54,7 @@ export class Committer {
   constructor(ports: CommitterPorts, start: Epoch) {
     this.#ports = ports;
     this.#epoch = start.epoch;
-    this.#limit = new BatchLimit(2 * ports.sizes.batchBytes);
+    this.#limit = new BatchLimit(2 * ports.sizes.batchBytes, ports.sizes.writeStepBytes);
     this.lastInode = start.lastInode;
     this.freeBytes = start.freeBytes;
   }
