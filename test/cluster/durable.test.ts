@@ -1,6 +1,7 @@
 // A durable machine under the driver: it continues from its stored state, the rest is replayed, and nothing runs twice.
 import assert from "node:assert/strict";
 import { test } from "node:test";
+import { noSpace } from "../../src/base/no-space.js";
 import { machineContract } from "../../src/library/machine/contract.js";
 import type { StateMachine } from "../../src/library/machine/machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
@@ -129,4 +130,47 @@ test("the state of an idle durable machine is committed without waiting for more
   await c.clock.pass(1000);
   for (const store of stores.values()) assert.equal(store.seen.length, 5);
   await c.closeAll();
+});
+
+/** A cluster of one, whose next start must save its state during the replay. `commit` stands in for each attempt. */
+async function beforeLongReplay(commit: () => Promise<void>) {
+  const store = emptyStore();
+  const machineWith = (changes: Partial<Machine["durable"]>): Machine => {
+    const machine = durableMachine(store);
+    return { ...machine, durable: { ...machine.durable!, ...changes } };
+  };
+  let changes: Partial<Machine["durable"]> = { commitAfter: { bytes: 1e6, ms: 1e6 } };
+  const c = new MemoryCluster({ replicas: 1, machine: () => machineWith(changes) });
+  await c.startAll();
+  for (let i = 0; i < 20; i += 1) await c.clock.settle(c.replica(1).propose(i));
+  await c.clock.pass(1000);
+  c.crash(1);
+  changes = { commitAfter: { bytes: 1, ms: 100 }, pauseAboveBytes: 2, commit };
+  const startAgain = async (): Promise<unknown> => {
+    changes = {};
+    await c.startAll();
+    const seen = await c.clock.settle(c.replica(1).read(null));
+    await c.closeAll();
+    return seen.length;
+  };
+  return { c, startAgain };
+}
+
+test("a replay that waits for a commit can be stopped just before it finds the disk full", async () => {
+  let closed: Promise<void> | undefined;
+  const { c, startAgain } = await beforeLongReplay(async () => {
+    closed ??= c.replica(1).close();
+    throw noSpace("no space left on device, write");
+  });
+  await c.start(1);
+  await c.clock.settle(closed!);
+  assert.equal(c.replica(1).failure, null);
+  assert.equal(await startAgain(), 20);
+});
+
+test("a start fails if a commit fails while the replay waits for it", async () => {
+  const { c, startAgain } = await beforeLongReplay(() => Promise.reject(new Error("the disk is broken")));
+  await assert.rejects(c.start(1), /the disk is broken/);
+  await c.clock.settle(c.replica(1).close());
+  assert.equal(await startAgain(), 20);
 });

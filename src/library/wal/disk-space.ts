@@ -105,9 +105,9 @@ export class DiskSpace {
     return this.descriptors.isWaiting;
   }
 
-  /** Whether the disk is full, and nobody waits for space any more. */
-  get hasGivenUp(): boolean {
-    return this.isFull && this.#isClosed;
+  /** Whether the replica is stopping, so that nobody waits for space or descriptors any more. */
+  get hasEndedWaiting(): boolean {
+    return this.#isClosed;
   }
 
   /** Whether the replicas with free disk space are too few for a quorum. */

@@ -2,7 +2,7 @@
 // before the replica sends its first message (G2, D2).
 
 import type { WaitForDescriptors } from "../../../base/no-descriptors.js";
-import { isNoSpace, noSpace } from "../../../base/no-space.js";
+import { isNoSpace } from "../../../base/no-space.js";
 import { PROTOCOL_VERSION } from "../../../base/protocol-versions.js";
 import { type ClusterConfig, decodeGenesis, membershipsOf } from "../../../paxos/cluster/genesis.js";
 import { versionInForce } from "../../../paxos/cluster/roster.js";
@@ -24,6 +24,7 @@ import {
 import { compactedUpToOf, type RecoveredLog } from "../../wal/open-log.js";
 import { Wal } from "../../wal/wal.js";
 import type { WalOptions } from "../../wal/wal-options.js";
+import { Closed } from "../calls/errors.js";
 import { type Fence, readFence } from "../health/fence-file.js";
 import { MemberRemoved } from "../members/member-error.js";
 import { Bootstrap } from "../peers/bootstrap.js";
@@ -219,7 +220,7 @@ export async function open<C, R, Q, A>(
   if (fence !== null || replayCheck.unmatched !== null) await committer.suspend();
   executor.saving = committer;
   await replay(executor, recovered.chosenUpTo, () => {
-    if (committer.isBehind && space.hasGivenUp) throw noSpace("the disk has no room to save the state");
+    if (committer.isBehind && space.hasEndedWaiting) return abandonReplay(committer);
     committer.poke(clock.now());
     if (committer.isBehind) return new Promise((resolve) => clock.at(clock.now() + SAVING_POLL_MS, resolve));
     return pause();
@@ -269,6 +270,13 @@ export async function open<C, R, Q, A>(
     saveGenesis: (bytes) => space.allocate("the genesis", () => directory.saveGenesis(bytes)),
     repairFiles: () => directory.repair(),
   };
+}
+
+/** The replica is stopping, perhaps because a commit has failed, so the replay might wait for one for ever. */
+async function abandonReplay(committer: Committer): Promise<never> {
+  // The machine must not be closed during a commit.
+  await committer.finish(false);
+  throw new Closed("the replica was closed while it replayed its log");
 }
 
 /** For a cluster of one: slots that are neither in the state nor in the log are lost. `faults` say where it went. */
