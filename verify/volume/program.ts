@@ -387,7 +387,8 @@ export class Program {
     await this.#createAt(directory, TEMPORARY_NAME, Mode.file | 0o644);
     const id = await this.#lookUp(directory, TEMPORARY_NAME);
     if (id === undefined || name === TEMPORARY_NAME || typeOf(this.#tree.node(id)) !== Mode.file) return;
-    await this.#lookUp(directory, name);
+    // The kernel does not pass on a rename between two links to the same file.
+    if ((await this.#lookUp(directory, name)) === id) return;
     await this.#expect(null, false, this.#kernel.rename(directory, TEMPORARY_NAME, directory, name, 0));
     this.history.push(this.#tree.withEntry(directory, TEMPORARY_NAME).withEntry(directory, name, id));
     this.#reach("a file is saved by renaming during a listing");
