@@ -32,12 +32,16 @@ test("batches begin small, and five commits on a fast link lift the limit, near 
   }
 });
 
-test("on a thin link, a full batch comes to take about half a second", () => {
+test("on a thin link, a full batch comes to take half a second", () => {
   const last = limitsOn(new BatchLimit(MAX_BYTES, STEP_BYTES), { bytesPerMs: 500, roundTripMs: 40 }, 10).at(
     -1,
   )!;
-  // Three steps take 433 ms, and four take 564 ms.
-  assert.equal(last, 3 * STEP_BYTES);
+  assert.equal(Math.round(40 + last / 500), 500);
+});
+
+test("the limit reaches its maximum even if a round trip takes most of that half second", () => {
+  const link = { bytesPerMs: 12_500, roundTripMs: 350 };
+  assert.equal(limitsOn(new BatchLimit(MAX_BYTES, STEP_BYTES), link, 15).at(-1), MAX_BYTES);
 });
 
 test("a slow commit or a long pause shrinks the limit, and a small commit does not", () => {

@@ -32,8 +32,8 @@ export class BatchLimit {
     const ms = Math.max(1, now - sentAt);
     // Deleted chunks do not travel, so they say nothing about the link.
     const sentBytes = bytes - cutBytes;
-    const allowedBytes = this.#inWholeSteps(sentBytes * Math.min(MAX_GROWTH, COMMIT_MS / ms));
-    const measuredBytes = Math.min(this.#maxBytes, allowedBytes);
+    const grownBytes = this.#inWholeSteps(MAX_GROWTH * sentBytes);
+    const measuredBytes = Math.min(this.#maxBytes, grownBytes, (sentBytes * COMMIT_MS) / ms);
     // A small commit is mostly a round trip, so only a slow one shows that the limit is too high.
     if (ms <= COMMIT_MS && measuredBytes < this.bytesAt(now)) return;
     this.#measuredBytes = measuredBytes;
