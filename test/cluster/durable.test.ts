@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { noSpace } from "../../src/base/no-space.js";
 import { machineContract } from "../../src/library/machine/contract.js";
-import type { StateMachine } from "../../src/library/machine/machine.js";
+import { StateCorrupt, type StateMachine } from "../../src/library/machine/machine.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
 /** What a durable machine has on its disk. */
@@ -132,28 +132,45 @@ test("the state of an idle durable machine is committed without waiting for more
   await c.closeAll();
 });
 
-/** A cluster of one, whose next start must save its state during the replay. `commit` stands in for each attempt. */
-async function beforeLongReplay(commit: () => Promise<void>) {
+/**
+ * A cluster of one, whose next start must save its state during the replay. `commit` stands in for each attempt of that
+ * start, and gets the real one.
+ */
+async function beforeLongReplay(commit: (save: () => Promise<void>) => Promise<void>) {
   const store = emptyStore();
-  const machineWith = (changes: Partial<Machine["durable"]>): Machine => {
-    const machine = durableMachine(store);
-    return { ...machine, durable: { ...machine.durable!, ...changes } };
+  const now = { isReplaying: false, isBroken: false };
+  const machine = (): Machine => {
+    const sound = durableMachine(store);
+    const durable = sound.durable!;
+    if (!now.isReplaying) return { ...sound, durable: { ...durable, commitAfter: { bytes: 1e6, ms: 1e6 } } };
+    return {
+      ...sound,
+      apply(...given) {
+        if (now.isBroken) throw new StateCorrupt("the state is damaged");
+        return sound.apply(...given);
+      },
+      durable: {
+        ...durable,
+        commitAfter: { bytes: 1, ms: 100 },
+        pauseAboveBytes: 2,
+        commit: (slot, meta) => commit(() => durable.commit(slot, meta)),
+      },
+    };
   };
-  let changes: Partial<Machine["durable"]> = { commitAfter: { bytes: 1e6, ms: 1e6 } };
-  const c = new MemoryCluster({ replicas: 1, machine: () => machineWith(changes) });
+  const c = new MemoryCluster({ replicas: 1, machine });
   await c.startAll();
   for (let i = 0; i < 20; i += 1) await c.clock.settle(c.replica(1).propose(i));
   await c.clock.pass(1000);
   c.crash(1);
-  changes = { commitAfter: { bytes: 1, ms: 100 }, pauseAboveBytes: 2, commit };
-  const startAgain = async (): Promise<unknown> => {
-    changes = {};
+  now.isReplaying = true;
+  const startAgain = async (): Promise<number> => {
+    now.isReplaying = false;
     await c.startAll();
     const seen = await c.clock.settle(c.replica(1).read(null));
     await c.closeAll();
     return seen.length;
   };
-  return { c, startAgain };
+  return { c, store, now, startAgain };
 }
 
 test("a replay that waits for a commit can be stopped just before it finds the disk full", async () => {
@@ -173,4 +190,23 @@ test("a start fails if a commit fails while the replay waits for it", async () =
   await assert.rejects(c.start(1), /the disk is broken/);
   await c.clock.settle(c.replica(1).close());
   assert.equal(await startAgain(), 20);
+});
+
+test("a replay that ends early closes the machine only after the commit that it has begun", async () => {
+  for (const ending of ["close", "throw"]) {
+    let wasClosedEarly: boolean | undefined;
+    let closed: Promise<void> | undefined;
+    const { c, store, now, startAgain } = await beforeLongReplay(async (save) => {
+      if (ending === "close") closed = c.replica(1).close();
+      else now.isBroken = true;
+      await save();
+      await new Promise<void>((resolve) => c.clock.at(c.clock.now() + 500, resolve));
+      wasClosedEarly = store.isClosed;
+    });
+    if (ending === "close") await c.start(1);
+    else await assert.rejects(c.start(1), /the state is damaged/);
+    await c.clock.settle(closed ?? c.replica(1).close());
+    assert.deepEqual([wasClosedEarly, store.isClosed], [false, true], ending);
+    assert.equal(await startAgain(), 20);
+  }
 });

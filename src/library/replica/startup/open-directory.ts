@@ -213,6 +213,8 @@ export async function open<C, R, Q, A>(
     ...options,
     onCommitted: () => listener.onCommitted?.(),
   });
+  // The replay begins commits, and the machine must not be closed during one, however the start ends.
+  options.toClose.push(() => committer.finish(false));
   const pause = (): Promise<void> => new Promise((resolve) => clock.soon(resolve));
   const digests = options.checksReplay === true ? await readDigests(disk) : [];
   const replayCheck = await checkReplay(executor, digests, recovered.chosenUpTo, pause);
@@ -220,7 +222,9 @@ export async function open<C, R, Q, A>(
   if (fence !== null || replayCheck.unmatched !== null) await committer.suspend();
   executor.saving = committer;
   await replay(executor, recovered.chosenUpTo, () => {
-    if (committer.isBehind && space.hasEndedWaiting) return abandonReplay(committer);
+    // The replica may be stopping because a commit has failed, so the wait for one might never end.
+    if (committer.isBehind && space.hasEndedWaiting)
+      throw new Closed("the replica was closed while it replayed its log");
     committer.poke(clock.now());
     if (committer.isBehind) return new Promise((resolve) => clock.at(clock.now() + SAVING_POLL_MS, resolve));
     return pause();
@@ -270,13 +274,6 @@ export async function open<C, R, Q, A>(
     saveGenesis: (bytes) => space.allocate("the genesis", () => directory.saveGenesis(bytes)),
     repairFiles: () => directory.repair(),
   };
-}
-
-/** The replica is stopping, perhaps because a commit has failed, so the replay might wait for one for ever. */
-async function abandonReplay(committer: Committer): Promise<never> {
-  // The machine must not be closed during a commit.
-  await committer.finish(false);
-  throw new Closed("the replica was closed while it replayed its log");
 }
 
 /** For a cluster of one: slots that are neither in the state nor in the log are lost. `faults` say where it went. */
