@@ -459,7 +459,7 @@ export const VOLUME_MUTANTS: readonly Mutant[] = [
     file: TERM,
     find: "!(await peers.isLinkBusy(peers.leader))",
     replace: "true",
-    caughtBy: ofOwners("keepsTerm", "thin-upload"),
+    caughtBy: ofOwners("staysFollower", "thin-upload"),
   },
   {
     name: "volume slow commits blamed",

@@ -131,7 +131,16 @@ export class ThinLinkTrials {
       this.#thin(isOwnerThin ? owner : dice.pick(standbys), dice.pick(UPLOAD_BYTES_PER_MS));
       // The owner's last commits were on the good link.
       await world.sleep(FORGET_MS + 1000);
-      await this.#upload(UPLOAD_BYTES / 2, () => this.#checkTerm());
+      let hasLostLead = false;
+      await this.#upload(UPLOAD_BYTES / 2, () => {
+        this.#checkTerm();
+        const { leader } = world;
+        assert.ok(
+          !(isOwnerThin && hasLostLead && leader === owner),
+          "staysFollower: an owner behind a busy thin link takes the leadership back",
+        );
+        hasLostLead ||= leader !== 0 && leader !== owner;
+      });
       if (isOwnerThin) reach("an owner behind a thin link stores an upload");
     },
 
