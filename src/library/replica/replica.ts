@@ -214,7 +214,7 @@ export class Replica<C, R, Q, A> {
       }
       if (this.#stage === "starting") this.#stage = "running";
     } catch (error) {
-      // It was closed as it waited for room, or for other members.
+      // It was closed while it waited for disk space, a commit or other members.
       if (this.#closing === null || !(isNoSpace(error) || error instanceof Closed)) {
         const failure = error instanceof Error ? error : new Error(String(error));
         this.#crash(this.options.explainFailure?.(failure) ?? failure);

@@ -105,7 +105,7 @@ export class DiskSpace {
     return this.descriptors.isWaiting;
   }
 
-  /** Whether the replica is stopping, so that nobody waits for space or descriptors any more. */
+  /** True once the replica has begun to stop. From then on, tasks fail instead of waiting for space or descriptors. */
   get hasEndedWaiting(): boolean {
     return this.#isClosed;
   }
