@@ -9,14 +9,14 @@ const LARGE = "x".repeat(250_000);
 /** So that takes two and a half seconds. */
 const BYTES_PER_MS = 100;
 
-async function cluster(replicas = 3) {
+async function cluster({ length = LARGE.length, bytesPerMs = BYTES_PER_MS } = {}) {
   const machine = () =>
     jsonMachine({
       initial: { count: 0 },
       apply: (state, _text: string) => ++state.count,
       query: (state, _query: null) => state.count,
     });
-  const c = new MemoryCluster({ replicas, machine, segmentBytes: 1 << 22 });
+  const c = new MemoryCluster({ replicas: 3, machine, segmentBytes: 1 << 22 });
   await c.startAll();
   const leader = await c.leader();
   /** The kind of each large message, once for each receiver. */
@@ -26,7 +26,7 @@ async function cluster(replicas = 3) {
     const { send } = network;
     network.send = (to, message) => {
       const receivers = to.filter((peer) => c.network.isLinked(id, peer));
-      if (wireBytesOf(message) > LARGE.length) sent.push(...receivers.map(() => message.kind));
+      if (wireBytesOf(message) > length) sent.push(...receivers.map(() => message.kind));
       send(to, message);
     };
   }
@@ -34,7 +34,7 @@ async function cluster(replicas = 3) {
     for (const id of ids)
       for (const other of c.ids)
         for (const wire of [c.network.wire(id, other), c.network.wire(other, id)])
-          Object.assign(wire, { bytesPerMs: BYTES_PER_MS, delay: 40 });
+          Object.assign(wire, { bytesPerMs, delay: 40 });
   };
   const propose = (id: number, text: string) => c.clock.settle(c.replica(id).propose(text));
   return { c, leader, followers: c.ids.filter((id) => id !== leader), sent, slowDown, propose };
@@ -71,6 +71,23 @@ test("P7 slow promise: a large vote is reported once to the next leader, and cho
   assert.deepEqual(sent, ["accept", "accept", "promise", "accept"]);
   assert.equal(await c.clock.settle(c.replica(followers[0]!).read(null)), 1);
 });
+
+for (const [length, bytesPerMs] of [
+  [2000, 25],
+  [16_000, 50],
+  [30_000, 100],
+] as const) {
+  test(`P7 medium promise: a vote of ${length} bytes is reported once at ${bytesPerMs} bytes per ms`, async () => {
+    const { c, leader, followers, sent, slowDown } = await cluster({ length, bytesPerMs });
+    for (const id of followers) c.network.wire(id, leader).dropKind = "accepted";
+    void c.replica(leader).propose("x".repeat(length));
+    await c.clock.pass(100);
+    c.crash(leader);
+    slowDown(...c.ids);
+    await c.clock.pass(10_000);
+    assert.deepEqual(sent, ["accept", "accept", "promise", "accept"]);
+  });
+}
 
 test("E8: a leader is replaced if only its own links are slow, and stays if a follower's are", async () => {
   const { c, leader, followers, slowDown, propose } = await cluster();

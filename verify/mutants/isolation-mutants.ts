@@ -27,6 +27,14 @@ const OF_LINKS: readonly Mutant[] = [
     caughtBy: { tests: "test/cluster/slow-links.test.ts" },
   },
   {
+    name: "P7 medium promise",
+    what: "the copies of a promise of some kilobytes fill a thin link",
+    file: "src/paxos/extensions/stalls/hooks.ts",
+    find: "LONG_PROMISE_BYTES = 1 << 10",
+    replace: "LONG_PROMISE_BYTES = 32 << 10",
+    caughtBy: { tests: "test/cluster/slow-links.test.ts" },
+  },
+  {
     name: "E8",
     what: "a leader stays behind the only slow link",
     file: "src/library/replica/leadership/slow-peers.ts",

@@ -3,8 +3,12 @@ import type { PaxosState } from "../../state.js";
 import { type ReplicaId, replicaOf } from "../../terms/ballot.js";
 import type { PromiseMessage } from "../../terms/message.js";
 
-/** A shorter promise costs little if it is sent twice. */
-const LONG_PROMISE_BYTES = 32 << 10;
+/**
+ * A shorter promise is sent again for every repeated prepare, which may come with every heartbeat. The copies must take
+ * less than a thin link carries, or they pile up in front of what the candidate needs next. With a heartbeat every
+ * 50 ms, this size comes to 0.16 Mbit/s.
+ */
+const LONG_PROMISE_BYTES = 1 << 10;
 
 /** This replica is about to send a promise with these parts. */
 export function notePromise(p: PaxosState, parts: readonly PromiseMessage[], now: number): void {
