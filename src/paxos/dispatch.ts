@@ -124,6 +124,7 @@ export function onEvent(p: PaxosState, event: Event, now: number, out: Outbox): 
       return;
     case "linkDown":
       p.election.linkDown(event.peer, now);
+      stalls.onLinkChange(p, event.peer, now);
       return;
     case "carrying":
       p.forwarding.postponeRepeat(event.peer, now);
@@ -209,7 +210,7 @@ function onSynced(p: PaxosState, turn: number, now: number, out: Outbox): void {
 /** There is a new connection to `peer`. What was sent over the old one may be lost, so it is sent again (P7). */
 function onLinkUp(p: PaxosState, peer: ReplicaId, now: number, out: Outbox): void {
   p.election.linkUp(peer, now);
-  stalls.onLinkUp(p, peer, now);
+  stalls.onLinkChange(p, peer, now);
   diskSpace.onLinkUp(p, now);
   if (p.catchUp.isBehind(p.learner.chosenUpTo)) p.catchUp.askSoon(now + p.heartbeatMs);
   if (p.isLeading) {

@@ -2,6 +2,7 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
 import { jsonMachine } from "../../src/library/machine/json-machine.js";
+import type { QuorumRule } from "../../src/paxos/terms/quorum-sizes.js";
 import { wireBytesOf } from "../../src/testing/virtual/network.js";
 import { MemoryCluster } from "../support/memory-cluster.js";
 
@@ -9,14 +10,22 @@ const LARGE = "x".repeat(250_000);
 /** So that takes two and a half seconds. */
 const BYTES_PER_MS = 100;
 
-async function cluster({ length = LARGE.length, bytesPerMs = BYTES_PER_MS } = {}) {
+interface Setup {
+  replicas?: number;
+  quorum?: QuorumRule;
+  /** A message above this length counts as large. */
+  length?: number;
+  bytesPerMs?: number;
+}
+
+async function cluster({ length = LARGE.length, bytesPerMs = BYTES_PER_MS, ...options }: Setup = {}) {
   const machine = () =>
     jsonMachine({
       initial: { count: 0 },
       apply: (state, _text: string) => ++state.count,
       query: (state, _query: null) => state.count,
     });
-  const c = new MemoryCluster({ replicas: 3, machine, segmentBytes: 1 << 22 });
+  const c = new MemoryCluster({ replicas: 3, machine, segmentBytes: 1 << 22, ...options });
   await c.startAll();
   const leader = await c.leader();
   /** The kind of each large message, once for each receiver. */
@@ -88,6 +97,55 @@ for (const [length, bytesPerMs] of [
     assert.deepEqual(sent, ["accept", "accept", "promise", "accept"]);
   });
 }
+
+test("E2 promise to the dead: a long promise does not delay the failover from the leader that it has elected", async () => {
+  const { c, leader, followers, sent } = await cluster({ replicas: 5 });
+  for (const id of followers) c.network.wire(id, leader).dropKind = "accepted";
+  void c.replica(leader).propose(LARGE);
+  await c.clock.pass(100);
+  c.crash(leader);
+  const second = await c.leader();
+  await c.clock.pass(20);
+  assert.ok(sent.includes("promise"));
+  c.crash(second);
+  const crashedAt = c.clock.now();
+  await c.leader();
+  // This is virtual time. The promises count as in flight for half an election timeout, which is 250 ms.
+  assert.ok(c.clock.now() - crashedAt < 150, `the failover took ${c.clock.now() - crashedAt} ms`);
+});
+
+/** The new leader has won with short promises, and phase 2 also needs the voters whose long ones are in flight. */
+async function electedBeforeLongPromises() {
+  const { c, leader, followers, slowDown } = await cluster({
+    replicas: 5,
+    quorum: { prepare: 2, accept: 4 },
+  });
+  for (const id of followers) c.network.wire(id, leader).dropKind = "accepted";
+  for (const id of followers.slice(2)) c.network.wire(leader, id).dropKind = "accept";
+  void c.replica(leader).propose(LARGE);
+  await c.clock.pass(100);
+  c.crash(leader);
+  slowDown(...c.ids);
+  // All survivors run at once, and the highest ballot wins.
+  await c.clock.pass(300);
+  const successor = c.replica(await c.leader());
+  return { c, successor, ballot: successor.leadingBallot };
+}
+
+test("E2 overtaken promise: nobody else is elected while the long promises are in flight", async () => {
+  const { c, successor } = await electedBeforeLongPromises();
+  for (let passed = 0; passed < 2500; passed += 50) {
+    await c.clock.pass(50);
+    assert.equal(c.replica(await c.leader()), successor);
+  }
+});
+
+test("E3 late promises: a new leader keeps its ballot until the long promises have arrived", async () => {
+  const { c, successor, ballot } = await electedBeforeLongPromises();
+  await c.clock.pass(10_000);
+  assert.equal(successor.leadingBallot, ballot);
+  assert.equal(await c.clock.settle(successor.propose("small")), 2);
+});
 
 test("E8: a leader is replaced if only its own links are slow, and stays if a follower's are", async () => {
   const { c, leader, followers, slowDown, propose } = await cluster();

@@ -6,7 +6,7 @@ import type { PromiseMessage } from "../../terms/message.js";
 /**
  * A shorter promise is sent again for every repeated prepare, which may come with every heartbeat. The copies must take
  * less than a thin link carries, or they pile up in front of what the candidate needs next. With a heartbeat every
- * 50 ms, this size comes to 0.16 Mbit/s.
+ * 50 ms, this size comes to 0.16 Mbit/s for each cluster or shard that elects a leader.
  */
 const LONG_PROMISE_BYTES = 1 << 10;
 

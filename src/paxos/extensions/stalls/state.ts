@@ -9,7 +9,7 @@ import type { Ballot } from "../../terms/ballot.js";
 export class Stalls {
   /**
    * The last promise that this replica has sent, if it was long: its ballot, and when it was sent or its link last made
-   * progress. Null if it was short, or if its connection has been replaced.
+   * progress. Null if it was short, or if its connection has ended.
    */
   longPromise: { readonly ballot: Ballot; readonly movedAt: number } | null = null;
 

@@ -16,6 +16,9 @@ export function discountLongMessage(p: PaxosState, peer: ReplicaId, now: number)
   postponeRepeats(p, peer, now);
   if (proposer.phase === "leading") {
     heartbeats.markAlive(peer, now);
+    // Phase 2 may need more voters than have promised, and their first answers wait behind their long promises (E3).
+    const seeksQuorum = now - proposer.startedAt < p.electionMs && !p.isQuorumConnected(now);
+    if (seeksQuorum && !heartbeats.ackedSentAt.has(peer)) proposer.startedAt = now;
   } else if (proposer.phase === "preparing") {
     // The long message may be the promise that this candidate is waiting for.
     proposer.startedAt = now;
@@ -37,7 +40,10 @@ function postponeRepeats(p: PaxosState, peer: ReplicaId, now: number): void {
   if (progress !== undefined) progress.movedAt = now;
 }
 
-/** A promise that was on the old connection to `peer` is lost, so the next prepare must be answered again. */
-export function onLinkUp(p: PaxosState, peer: ReplicaId, now: number): void {
+/**
+ * The connection to `peer` has ended or been replaced, so a promise that was on it is no longer in flight. The next
+ * prepare must be answered again. And if `peer` has died, its promise must not delay the election of another leader.
+ */
+export function onLinkChange(p: PaxosState, peer: ReplicaId, now: number): void {
   if (peer === promiseInFlightTo(p, now)) p.stalls.longPromise = null;
 }
