@@ -132,7 +132,7 @@ async function electedBeforeLongPromises() {
   return { c, successor, ballot: successor.leadingBallot };
 }
 
-test("E2 overtaken promise: nobody else is elected while the long promises are in flight", async () => {
+test("E2 overtaken promise: the new leader is not replaced while voters are still sending their promises", async () => {
   const { c, successor } = await electedBeforeLongPromises();
   for (let passed = 0; passed < 2500; passed += 50) {
     await c.clock.pass(50);

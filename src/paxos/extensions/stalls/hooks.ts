@@ -4,9 +4,9 @@ import { type ReplicaId, replicaOf } from "../../terms/ballot.js";
 import type { PromiseMessage } from "../../terms/message.js";
 
 /**
- * A shorter promise is sent again for every repeated prepare, which may come with every heartbeat. The copies must take
- * less than a thin link carries, or they pile up in front of what the candidate needs next. With a heartbeat every
- * 50 ms, this size comes to 0.16 Mbit/s for each cluster or shard that elects a leader.
+ * A shorter promise is sent again for each repeated prepare, as often as once per heartbeat. If those copies need more
+ * bandwidth than the link has, they pile up in front of the messages that the candidate needs next. With a heartbeat
+ * every 50 ms, copies of this size use 0.16 Mbit/s for each cluster or shard that is electing a leader.
  */
 const LONG_PROMISE_BYTES = 1 << 10;
 

@@ -41,8 +41,8 @@ function postponeRepeats(p: PaxosState, peer: ReplicaId, now: number): void {
 }
 
 /**
- * The connection to `peer` has ended or been replaced, so a promise that was on it is no longer in flight. The next
- * prepare must be answered again. And if `peer` has died, its promise must not delay the election of another leader.
+ * Stops tracking a promise to `peer` when the connection closes or is replaced. The promise may have been lost, so the
+ * next prepare needs an answer. Or `peer` may have died, and then this replica must be free to follow a new leader.
  */
 export function onLinkChange(p: PaxosState, peer: ReplicaId, now: number): void {
   if (peer === promiseInFlightTo(p, now)) p.stalls.longPromise = null;
