@@ -1,6 +1,8 @@
 // A connection that runs the statements of clients. It serves one stream after another, so `lend` gives it each one's
 // view and values. Rule: a client can see nothing that an earlier one has left behind.
+
 import { assert } from "../../base/assert.js";
+import { shortLived } from "../../base/short-lived.js";
 import type { Query } from "../../sql/hrana/backend.js";
 import type { Description } from "../../sql/hrana/responses.js";
 import type { Result } from "../../sql/queries/results.js";
@@ -386,7 +388,7 @@ export class Connection {
   #forClient<T>(active: Active, work: () => T): T | SqlError {
     this.#active = active;
     const { instance } = this.handle.engine;
-    instance.mayGrow = (bytes) => this.#mayGrow(active, bytes);
+    instance.mayGrow = shortLived((bytes) => this.#mayGrow(active, bytes));
     const outcome = orError(work);
     instance.mayGrow = null;
     this.#active = null;

@@ -2,6 +2,7 @@
 
 import { type CancelSignal, checkSignal, interruptible } from "../../base/cancel.js";
 import { checkKnown } from "../../base/known-options.js";
+import { shortLived } from "../../base/short-lived.js";
 import { shown } from "../../library/for-products/files.js";
 import {
   type AnyFunctions,
@@ -109,11 +110,12 @@ function methodsOf(
   const id = idOf(type.name, key);
   const commands: Record<string, Method<CommandOptions>> = {};
   for (const command of type.entry.commands)
-    commands[command] = (argument, options) =>
-      call(type, cluster, { id, command, argument }, options, attempt);
+    commands[command] = shortLived((argument, options) =>
+      call(type, cluster, { id, command, argument }, options, attempt),
+    );
   const queries: Record<string, Method<ReadOptions>> = {};
   for (const query of type.queryNames)
-    queries[query] = (argument, options) => cluster.read({ id, query, argument }, options);
+    queries[query] = shortLived((argument, options) => cluster.read({ id, query, argument }, options));
   return { commands, queries };
 }
 

@@ -1,6 +1,7 @@
 // Hrana over HTTP with JSON, apart from how requests arrive: its routes, and the streams that batons stand for.
 
 import type { CancelSignal } from "../../base/cancel.js";
+import { shortLived } from "../../base/short-lived.js";
 import { AnswerRows, inPieces } from "./answer-rows.js";
 import type { Backend } from "./backend.js";
 import { batonOf, stateIn } from "./baton.js";
@@ -182,9 +183,9 @@ export class HranaService {
         "STREAM_EXPIRED",
         "the stream has expired, or belongs to another replica: its transaction was not committed. Behind a load balancer, each replica must advertise its own URL",
       );
-    stream.onBegin = () => this.#spend(baton);
+    stream.onBegin = shortLived(() => this.#spend(baton));
     const rows = new AnswerRows(this.#backend.memory);
-    stream.onResult = (result) => rows.add(result);
+    stream.onResult = shortLived((result) => rows.add(result));
     const abandon = (): void => stream.abandon();
     if (gone?.aborted) abandon();
     gone?.addEventListener("abort", abandon);

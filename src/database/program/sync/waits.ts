@@ -1,5 +1,6 @@
 // The logic of a synchronous connection yields its waits. So Node.js can sleep through them, the event loop can go on
 // meanwhile, or a simulator can let virtual time pass.
+import { shortLived } from "../../../base/short-lived.js";
 import { sqlErrorOf } from "../../../sql/queries/replica-errors.js";
 import type { SyncCalls } from "../../border/sync-calls.js";
 import type { RemoteReplica } from "../remote-replica.js";
@@ -89,6 +90,6 @@ export class BackgroundSteps {
     if (done) return;
     this.#wait = wait;
     // The answer may be taken within a synchronous call, even in the middle of a statement.
-    wait.onSettled = () => this.#defer(() => this.#wait === wait && this.#resume());
+    wait.onSettled = shortLived(() => this.#defer(() => this.#wait === wait && this.#resume()));
   }
 }

@@ -1,6 +1,7 @@
 // A writer's turn whose SQL runs in the program's thread.
 
 import { assert } from "../../../base/assert.js";
+import { shortLived } from "../../../base/short-lived.js";
 import { every, repeat } from "../../../base/wait.js";
 import type { KillOutcome } from "../../../library/for-products/admin.js";
 import { isBusy } from "../../../library/for-products/errors.js";
@@ -171,10 +172,10 @@ export class SyncTurn implements Killable {
       shared.revokeTurn();
       this.release();
     });
-    this.#stopIdleChecks = () => {
+    this.#stopIdleChecks = shortLived(() => {
       stopChecks();
       stopAlarm?.();
-    };
+    });
   }
 
   #nextStep(): Promise<CommitStep> {

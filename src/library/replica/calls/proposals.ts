@@ -6,6 +6,7 @@ import { Allowance } from "../../../base/allowance.js";
 import { CallTimes } from "../../../base/call-times.js";
 import type { CancelSignal } from "../../../base/cancel.js";
 import { type Linked, LinkedList } from "../../../base/linked-list.js";
+import { shortLived } from "../../../base/short-lived.js";
 import { SESSION_WINDOW } from "../../../paxos/cluster/sessions.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import type { Clock } from "../ports.js";
@@ -125,7 +126,7 @@ export class Proposals<Result> {
   }
 
   #listen(pending: Pending<Result>): void {
-    pending.onAbort = () => this.#abort(pending);
+    pending.onAbort = shortLived(() => this.#abort(pending));
     pending.signal?.addEventListener("abort", pending.onAbort);
   }
 

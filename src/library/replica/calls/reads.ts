@@ -1,6 +1,8 @@
 // Reads of the callers here: all that come in one turn share one question to the core, and each is answered
 // from the machine once everything up to the slot that the core names is executed (R1).
+
 import type { CancelSignal } from "../../../base/cancel.js";
+import { shortLived } from "../../../base/short-lived.js";
 import type { Slot } from "../../../paxos/terms/ballot.js";
 import type { Event } from "../../../paxos/terms/event.js";
 import { Overloaded, Unavailable } from "./errors.js";
@@ -102,7 +104,7 @@ export class Reads<Query, Answer> {
   }
 
   #endOnAbort(read: PendingRead<Query, Answer>, signal: CancelSignal): void {
-    read.onAbort = () => this.#abort(read, signal.reason);
+    read.onAbort = shortLived(() => this.#abort(read, signal.reason));
     signal.addEventListener("abort", read.onAbort);
   }
 

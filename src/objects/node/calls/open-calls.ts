@@ -15,6 +15,7 @@ import type { CancelSignal } from "../../../base/cancel.js";
 import type { Timers } from "../../../base/clock.js";
 import { type Linked, LinkedList } from "../../../base/linked-list.js";
 import { Renewal } from "../../../base/renewal.js";
+import { shortLived } from "../../../base/short-lived.js";
 import { messageOf } from "../../../base/thrown.js";
 import { checkCommandSize, OutcomeUnknown } from "../../../library/for-products/errors.js";
 import type { Ticket } from "../../machine/call-sessions.js";
@@ -156,8 +157,9 @@ export class OpenCalls<Details, Attempt> {
   #add(call: OpenCall<Details, Attempt>): void {
     const { signal } = call;
     if (signal) {
-      call.onAbort = () =>
-        this.fail(call, { error: signal.reason, doubt: "aborted after the command was sent" });
+      call.onAbort = shortLived(() =>
+        this.fail(call, { error: signal.reason, doubt: "aborted after the command was sent" }),
+      );
       signal.addEventListener("abort", call.onAbort);
     }
     this.#listOf(call).push(call);

@@ -1,5 +1,7 @@
 // etcd's HTTP gateway: the calls of the gRPC services as POST requests with JSON, for languages without gRPC.
+
 import { type IncomingMessage, STATUS_CODES } from "node:http";
+import { shortLived } from "../../../base/short-lived.js";
 import { GrpcCode, GrpcError } from "../../../transport/grpc/codes.js";
 import { type Deadlines, Timed } from "../../../transport/grpc/deadlines.js";
 import { parseTimeout } from "../../../transport/grpc/header-text.js";
@@ -271,9 +273,9 @@ class WebOrigin extends Timed implements Origin {
     this.client = { address: web.address, commonName: "" };
     this.#deadlines = deadlines;
     this.#clientDueAt = performance.now() + timeoutOf(web.field("grpc-timeout") ?? "");
-    this.#cancel = () => {};
+    this.#cancel = shortLived(() => {});
     this.isLate = false;
-    web.onGone = () => this.#cancel(true);
+    web.onGone = shortLived(() => this.#cancel(true));
   }
 
   /** Cancels the call after `ms`, or at the client's deadline. Throws `GrpcError` if that has passed already. */
