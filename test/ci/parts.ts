@@ -81,6 +81,7 @@ export const SHIFTS = {
       "test/system/custom-parts.",
       "test/system/embedding-examples.",
       "test/system/fake-timers.",
+      "test/system/finished-calls.",
       "test/system/learning.",
       "test/system/package",
       "test/system/prepare-tree.",
